@@ -1,4 +1,4 @@
-//! The beacon API's endpoints, one file a group.
+//! Beacon API endpoints, one file per group.
 
 pub(crate) mod aggregation;
 pub(crate) mod block_contents;

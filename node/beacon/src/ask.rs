@@ -1,4 +1,4 @@
-//! How one question or submission goes to several nodes.
+//! Sends one request or submission to several nodes.
 
 pub(crate) mod bids;
 pub(crate) mod broadcast;

@@ -1,11 +1,11 @@
-//! Which beacon node is believed: the one rule for attestations, blocks, duties and every other read
+//! Decides which beacon node to trust, with one rule for attestations, blocks, duties and all other reads
 //! (`decisions/0034-answers-of-several-beacon-nodes.md`).
 //!
 //! 1. [`Belief`] chooses one branch and one head, and gives each node its [`Standing`] against that head.
-//! 2. [`question`] grades an answer by the block that it rests on, whoever gave it.
-//! 3. [`choose`] asks the nodes, and waits while one that may have a better answer is still working.
+//! 2. [`question`] grades a response by the block it is based on, whoever sent it.
+//! 3. [`choose`] sends the requests, and waits while a better response may still arrive.
 //!
-//! The first two are pure, and none knows HTTP. The simulator runs all three.
+//! The first two are pure, and none uses HTTP. The simulator runs all three.
 
 pub(crate) mod choose;
 pub(crate) mod question;
@@ -16,20 +16,20 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use types::{Epoch, Slot};
 
-/// Heads kept of each node. A branch is forgotten when the other has had this many blocks since its last one.
+/// Heads kept per beacon node. A fork is forgotten once the other branch has had this many blocks since.
 const KEPT_HEADS: usize = 64;
 
 types::named_enum! {
     /// How a beacon node's chain compares with the chosen head.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Standing {
-        /// It has the chosen head.
+        /// Has the chosen head.
         InStep => "in_step",
-        /// It is on the chosen branch, and lacks blocks.
+        /// On the chosen branch, but missing blocks.
         Behind => "behind",
-        /// It follows another branch. None of its answers is used.
+        /// On another branch. None of its responses is used.
         OtherBranch => "other_branch",
-        /// It is down, syncing or optimistic, or its head is in the future.
+        /// Down, syncing or optimistic, or its head is in the future.
         Unknown => "unknown",
     }
 }
@@ -52,33 +52,33 @@ impl HeadHistory {
         self.0.back()
     }
 
-    /// The slots of the heads since the last one that `other` has had too.
+    /// The slot range of our heads since the last one shared with `other`.
     fn unshared_slots(&self, other: &Self) -> Option<RangeInclusive<Slot>> {
         let is_unshared = |head: &&Head| other.0.iter().rev().all(|theirs| theirs.block != head.block);
         let slots: Vec<_> = self.0.iter().rev().take_while(is_unshared).map(|head| head.slot).collect();
         Some(*slots.iter().min()?..=*slots.iter().max()?)
     }
 
-    /// Whether each node has gone on without a block of the other. A node that only lags never does that.
+    /// Whether each node has advanced without a block of the other. A merely lagging node never does.
     fn has_forked_from(&self, other: &Self) -> bool {
         let unshared = self.unshared_slots(other).zip(other.unshared_slots(self));
         unshared.is_some_and(|(ours, theirs)| ours.start() <= theirs.end() && theirs.start() <= ours.end())
     }
 }
 
-/// What is known of one node's chain.
+/// A summary of one node's chain.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Report {
-    /// The slot of its last verified head. That block exists, so it counts while the node is down too.
+    /// Slot of the last verified head. That block exists, so it counts even while the node is down.
     pub head: Option<Slot>,
     pub history: HeadHistory,
-    /// The justified epoch that it told last, and the slot of its head at that time. A node that syncs is not asked.
+    /// The last reported justified epoch, and the head slot at that time. A syncing node is not asked.
     pub justified: Option<(Epoch, Slot)>,
-    /// It answers, is synced and is not optimistic.
+    /// Reachable, synced and not optimistic.
     pub is_serving: bool,
-    /// Its last call succeeded.
+    /// The last call succeeded.
     pub is_reliable: bool,
-    /// It was not far behind lately, so its pools are full.
+    /// Not far behind lately, so its pools are full.
     pub has_kept_up: bool,
 }
 
@@ -87,7 +87,8 @@ impl Report {
         self.history.has_forked_from(&other.history) || self.justifies_otherwise(other, slots_per_epoch)
     }
 
-    /// Whether the justified epochs differ by more than lag explains. That shows a split right after a start, before any head event.
+    /// Whether the justified epochs differ by more than lag explains. This reveals a chain split at startup,
+    /// before any head event.
     fn justifies_otherwise(&self, other: &Self, slots_per_epoch: u64) -> bool {
         let (Some(heads), Some(((ours, our_slot), (theirs, their_slot)))) =
             (self.head.zip(other.head), self.justified.zip(other.justified))
@@ -102,10 +103,10 @@ impl Report {
     }
 }
 
-/// The chosen head, and how each node stands against it.
+/// The chosen head, and each beacon node's standing.
 #[derive(Debug, Clone)]
 pub(crate) struct Belief {
-    /// In the order of `beacon.urls`.
+    /// In `beacon.urls` order.
     reports: Vec<Report>,
     is_other_branch: Vec<bool>,
     agreement: usize,
@@ -114,10 +115,11 @@ pub(crate) struct Belief {
 }
 
 impl Belief {
-    /// Chooses the branch of the first node that `agreement` nodes are with, and the newest head on it. Neither more nodes nor a later
-    /// justified epoch decide: an attestation with the other branch's source cannot be taken back.
+    /// Chooses the branch of the first beacon node that `agreement` nodes share, and its newest head. Neither
+    /// a majority nor a later justified epoch decides: an attestation with the other branch's source cannot
+    /// be undone.
     ///
-    /// A head after `horizon` is not believed, unless all are.
+    /// Heads after `horizon` are ignored, unless all are.
     pub fn new(mut reports: Vec<Report>, agreement: usize, slots_per_epoch: u64, horizon: Slot) -> Self {
         if reports.iter().any(|report| report.head.is_some_and(|head| head <= horizon)) {
             for report in reports.iter_mut().filter(|report| report.head > Some(horizon)) {
@@ -147,7 +149,7 @@ impl Belief {
         self.head
     }
 
-    /// A node's standing against the chosen chain up to `slot`. Later blocks may still be on their way to it.
+    /// Compares a beacon node with the chosen chain up to `slot`. Later blocks may still be on their way.
     pub fn standing(&self, node: NodeId, slot: Slot) -> Standing {
         match self.serving_head(node) {
             _ if self.is_other_branch(node) => Standing::OtherBranch,

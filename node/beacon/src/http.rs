@@ -1,9 +1,9 @@
-//! One node's HTTP connections.
+//! HTTP for one beacon node.
 //!
-//! One persistent pool per node: keep-alive, no Nagle delay, connections opened ahead of need by [`Http::warm`], so that the
-//! POST that publishes a vote never waits for a handshake. No proxy from the environment and no redirects: only the configured
-//! address is ever spoken to. Bounds: requests under way ([`MAX_IN_FLIGHT`], a further one waits for its turn within its own
-//! deadline and then fails as busy), bytes of an answer, bytes of a message kept.
+//! Each node has a persistent pool: keep-alive, no Nagle delay, connections opened ahead of need by
+//! [`Http::warm`], so that publishing an attestation never waits for a handshake. No environment proxy and no
+//! redirects: only the configured URL is contacted. Limits: concurrent requests ([`MAX_IN_FLIGHT`]; a further
+//! one waits until its deadline, then fails as busy), response size, and error message size.
 
 pub(crate) mod address;
 pub(crate) mod call;
@@ -34,10 +34,11 @@ use types::BeaconFork;
 use types::text::printable;
 use url::Url;
 
-/// Requests under way at one node; an operator with 500 committees posts that many batches within a few milliseconds.
+/// Maximum concurrent requests per node. An operator with 500 committees posts that many batches within
+/// milliseconds.
 pub const MAX_IN_FLIGHT: usize = 256;
-/// The longest answer that is read, in bytes (validators of 512 keys have 0.3 MB, duties of 3,000 indices 1 MB, a block with 21
-/// blobs in SSZ 3 MB and a few of payload, in JSON twice that).
+/// Maximum response size, in bytes. 512 validators take 0.3 MB, duties of 3,000 indices 1 MB, and a block
+/// with 21 blobs 3 MB plus a few of payload in SSZ, twice that in JSON.
 pub const MAX_BODY: usize = 16 * 1024 * 1024;
 /// The longest error message that is kept, in bytes.
 pub const MAX_MESSAGE: usize = 300;
@@ -62,42 +63,44 @@ const CONSENSUS_VALUE: HeaderName = HeaderName::from_static("eth-consensus-block
 const PAYLOAD_SOURCE: HeaderName = HeaderName::from_static("eth-execution-payload-source");
 const BUILDER_URL: HeaderName = HeaderName::from_static("eth-builder-url");
 
-/// How an answer is encoded, by its own content type.
+/// A response's encoding, from its content type.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Encoding {
-    /// `application/json`, also assumed when nothing is said.
+    /// `application/json`; also the default.
     #[default]
     Json,
     /// `application/octet-stream`.
     Ssz,
 }
 
-/// A complete successful answer.
+/// A full, successful response.
 #[derive(Debug, Clone, Default)]
 pub struct Reply {
     /// How the body is encoded.
     pub encoding: Encoding,
-    /// The body, at most as long as the request allows.
+    /// The body, within the request's size limit.
     pub body: Bytes,
-    /// The fork of the object in the body (`Eth-Consensus-Version`), if it is said and known.
+    /// The fork of the object in the body (`Eth-Consensus-Version`), if sent and known.
     pub version: Option<BeaconFork>,
-    /// Whether a produced block is blinded (`Eth-Execution-Payload-Blinded`), if it is said.
+    /// Whether a produced block is blinded (`Eth-Execution-Payload-Blinded`), if sent.
     pub blinded: Option<bool>,
-    /// Whether a produced block of Gloas has its payload beside it (`Eth-Execution-Payload-Included`), if it is said.
+    /// Whether a produced Gloas block comes with its payload (`Eth-Execution-Payload-Included`), if sent.
     pub payload_included: Option<bool>,
-    /// The builder whose bid a produced block carries (`Eth-Builder-Url`), to be told again when that block is submitted.
+    /// The builder whose bid a produced block carries (`Eth-Builder-Url`), to be sent back when the block is
+    /// published.
     pub builder_url: Option<HeaderValue>,
-    /// What the payload of a produced block pays the proposer (`Eth-Execution-Payload-Value`), if it is said.
+    /// What the payload of a produced block pays the proposer (`Eth-Execution-Payload-Value`), if sent.
     pub payload_wei: Option<u128>,
-    /// The beacon chain's reward for a produced block (`Eth-Consensus-Block-Value`), if it is said.
+    /// The consensus reward for a produced block (`Eth-Consensus-Block-Value`), if sent.
     pub consensus_wei: Option<u128>,
-    /// Whether the payload of a produced block is said to be of the node's own execution client (Lodestar's `Eth-Execution-Payload-Source`).
+    /// Whether a produced block's payload is from the local execution client (Lodestar's
+    /// `Eth-Execution-Payload-Source`).
     pub is_local_payload: bool,
-    /// Taken, but not acted on in full (202): a block that was sent out and not imported.
+    /// The status was 202, as for a block that was broadcast but not imported.
     pub merely_accepted: bool,
 }
 
-/// What is asked.
+/// A request.
 #[derive(Debug, Clone)]
 pub struct Request {
     path: String,
@@ -107,7 +110,7 @@ pub struct Request {
     blobs_included: bool,
     builder_url: Option<HeaderValue>,
     max_body: usize,
-    /// No duty waits for it, so its failure says nothing against the node.
+    /// No duty waits for the request, so a failure is not scored.
     pub(crate) is_optional: bool,
 }
 
@@ -125,7 +128,7 @@ impl Request {
         }
     }
 
-    /// A GET of this path (with its query) whose answer is JSON.
+    /// A GET of `path` (with its query) that expects JSON.
     pub const fn get(path: String) -> Self {
         Self::new(path, None)
     }
@@ -140,7 +143,7 @@ impl Request {
         Self::new(path, Some((Encoding::Ssz, body)))
     }
 
-    /// The same request, as a POST of this JSON body.
+    /// Copies the request as a POST of this JSON.
     pub(crate) fn with_body(&self, body: Bytes) -> Self {
         Self { body: Some((Encoding::Json, body)), ..self.clone() }
     }
@@ -150,43 +153,43 @@ impl Request {
         if self.body.is_some() { "POST" } else { "GET" }
     }
 
-    /// Asks for SSZ where the node has it.
+    /// Prefers a response in SSZ to JSON.
     pub const fn prefer_ssz(mut self) -> Self {
         self.prefer_ssz = true;
         self
     }
 
-    /// The same request, whose failure is not held against the node if it `is_optional`.
+    /// Copies the request; if `is_optional`, a failure does not count against the node.
     pub(crate) fn optional_if(&self, is_optional: bool) -> Self {
         Self { is_optional, ..self.clone() }
     }
 
-    /// Takes an answer of up to so many bytes, in place of [`MAX_BODY`].
+    /// Sets the response size limit, in place of [`MAX_BODY`].
     pub const fn up_to(mut self, bytes: usize) -> Self {
         self.max_body = bytes;
         self
     }
 
-    /// Says which fork the body is of (`Eth-Consensus-Version`).
+    /// Sets the fork of the body (`Eth-Consensus-Version`).
     pub const fn version(mut self, fork: &'static str) -> Self {
         self.consensus_version = Some(fork);
         self
     }
 
-    /// Says that the blobs of the payload are in the body (`Eth-Blob-Data-Included`).
+    /// Declares that the body includes the blobs (`Eth-Blob-Data-Included`).
     pub const fn blobs_included(mut self) -> Self {
         self.blobs_included = true;
         self
     }
 
-    /// Says whose bid the block carries (`Eth-Builder-Url`), as the node that produced it said.
+    /// Names the block's builder (`Eth-Builder-Url`), as the producing beacon node reported it.
     pub fn builder_url(mut self, url: Option<HeaderValue>) -> Self {
         self.builder_url = url;
         self
     }
 }
 
-/// The connection pool of one node.
+/// One beacon node's connections.
 #[derive(Debug, Clone)]
 pub struct Http {
     client: Client,
@@ -194,12 +197,12 @@ pub struct Http {
     secrets: Arc<Secrets>,
     in_flight: Arc<Semaphore>,
     estimate: Arc<Mutex<OffsetEstimate>>,
-    /// What the steady clock is read against.
-    born: std::time::Instant,
+    /// Origin of the monotonic clock.
+    created_at: std::time::Instant,
 }
 
 impl Http {
-    /// A pool for the node at `base`; nothing is opened yet.
+    /// Creates a pool for `base`, without connecting yet.
     ///
     /// # Errors
     /// The client cannot be built.
@@ -218,14 +221,14 @@ impl Http {
             secrets: Arc::new(Secrets::of_url(base)),
             in_flight: Arc::new(Semaphore::new(MAX_IN_FLIGHT)),
             estimate: Arc::default(),
-            born: std::time::Instant::now(),
+            created_at: std::time::Instant::now(),
         })
     }
 
-    /// Sends a request and reads the whole answer before `deadline`.
+    /// Sends a request and reads the full response by `deadline`.
     ///
     /// # Errors
-    /// See [`CallError`]; a status outside 200..299 is one.
+    /// See [`CallError`]; includes any non-2xx status.
     pub async fn send(&self, request: &Request, deadline: Instant) -> Result<Reply, CallError> {
         let turn = timeout_at(deadline, self.in_flight.acquire()).await;
         let Ok(Ok(_permit)) = turn else { return Err(CallError::Busy) };
@@ -239,16 +242,16 @@ impl Http {
     pub async fn open_stream(&self, path: &str, deadline: Instant) -> Result<Response, CallError> {
         let request = self.client.get(self.address.at(path)).header(ACCEPT, EVENT_STREAM);
         let response = timeout_at(deadline, request.send()).await.map_err(|_| CallError::Timeout)?;
-        let response = response.map_err(|error| transport(&error))?;
+        let response = response.map_err(|error| transport_error(&error))?;
         if response.status().is_success() {
             Ok(response)
         } else {
-            Err(refusal(response, &self.secrets).await)
+            Err(status_error(response, &self.secrets).await)
         }
     }
 
-    /// Sends the same small request `count` times at once, so that as many connections lie open in the pool afterwards.
-    /// Failures are left to the health probe to notice.
+    /// Sends a small request `count` times at once, to leave that many connections open in the pool. Failures
+    /// are left for the health probe to notice.
     pub async fn warm(&self, request: &Request, count: usize, deadline: Instant) {
         let calls = (0..count).map(|_| self.send(request, deadline));
         futures::future::join_all(calls).await;
@@ -256,10 +259,10 @@ impl Http {
 
     async fn exchange(&self, request: &Request) -> Result<Reply, CallError> {
         let sent_unix_micros = unix_micros();
-        let response = self.build(request).send().await.map_err(|error| transport(&error))?;
+        let response = self.build(request).send().await.map_err(|error| transport_error(&error))?;
         self.note_date(sent_unix_micros, response.headers());
         if !response.status().is_success() {
-            return Err(refusal(response, &self.secrets_of(request)).await);
+            return Err(status_error(response, &self.secrets_of(request)).await);
         }
         let headers = response.headers();
         let reply = Reply {
@@ -277,12 +280,12 @@ impl Http {
         Ok(Reply { body: read_body(response, request.max_body).await?, ..reply })
     }
 
-    /// The node's words without the secrets of its address.
+    /// Removes the URL's secrets from `text`.
     pub(crate) fn hide(&self, text: &str) -> String {
         self.secrets.hide(text)
     }
 
-    /// A refusal may also repeat the addresses of the builders that a request names.
+    /// The secrets to hide in an error, including builder URLs from the request.
     fn secrets_of(&self, request: &Request) -> Secrets {
         let mut secrets = Secrets::clone(&self.secrets);
         let body = request.body.iter().filter(|(encoding, _)| *encoding == Encoding::Json);
@@ -292,13 +295,13 @@ impl Http {
         secrets
     }
 
-    /// How far our clock is ahead of the node's, by the dates of its answers.
+    /// How far our clock is ahead of the beacon node's, by `Date` headers.
     pub fn clock_offset(&self) -> Option<ClockOffset> {
         let estimate = self.estimate.lock();
         estimate.offset_at(unix_micros(), self.steady_micros())
     }
 
-    /// When to ask next, for the sake of the date: now or within a second, in microseconds since the Unix epoch.
+    /// The best time to sample the `Date` header next, within a second from now, in Unix microseconds.
     pub fn next_sample_time(&self) -> u64 {
         self.estimate.lock().next_sample_time(unix_micros())
     }
@@ -316,7 +319,7 @@ impl Http {
     }
 
     fn steady_micros(&self) -> u64 {
-        u64::try_from(self.born.elapsed().as_micros()).unwrap_or(u64::MAX)
+        u64::try_from(self.created_at.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
     fn build(&self, request: &Request) -> RequestBuilder {
@@ -359,16 +362,16 @@ fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
 async fn read_body(response: Response, limit: usize) -> Result<Bytes, CallError> {
     common::http::body(response, limit).await.map(Bytes::from).map_err(|error| match error {
         BodyError::TooLarge(limit) => CallError::TooLarge { limit },
-        BodyError::Broken(error) => transport(&error),
+        BodyError::Broken(error) => transport_error(&error),
     })
 }
 
-/// Turns an unsuccessful response into its reason.
-async fn refusal(response: Response, secrets: &Secrets) -> CallError {
+/// Converts a non-2xx response into an error.
+async fn status_error(response: Response, secrets: &Secrets) -> CallError {
     let status = response.status().as_u16();
-    // The status alone is an answer; a broken or endless error body does not hide it.
+    // The status suffices, so ignore a broken or oversized error body.
     let body = read_body(response, MAX_ERROR_BODY).await.unwrap_or_default();
-    let (message, failures) = read_refusal(&body, secrets);
+    let (message, failures) = parse_error_body(&body, secrets);
     CallError::Status { status, message, failures }
 }
 
@@ -396,11 +399,11 @@ enum Index {
     Text(String),
 }
 
-fn read_refusal(body: &[u8], secrets: &Secrets) -> (String, Vec<ItemFailure>) {
+fn parse_error_body(body: &[u8], secrets: &Secrets) -> (String, Vec<ItemFailure>) {
     let shorten = |text: &str| shorten(&secrets.hide(&printable(text.trim(), " ", MAX_SEARCHED)));
     let Ok(parsed) = serde_json::from_slice::<ErrorBody>(body) else {
         let text = String::from_utf8_lossy(body);
-        // Of a gateway's page the title says all.
+        // Keep only an HTML error page's title.
         let title = text.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>"));
         return (shorten(title.map_or(&text, |(title, _)| title)), Vec::new());
     };
@@ -414,7 +417,7 @@ fn read_refusal(body: &[u8], secrets: &Secrets) -> (String, Vec<ItemFailure>) {
     (shorten(&parsed.message), failures.collect())
 }
 
-/// One line of at most [`MAX_MESSAGE`] bytes: answers go into logs.
+/// Cuts `text` to one log line of [`MAX_MESSAGE`] bytes.
 fn shorten(text: &str) -> String {
     let line = printable(text, " ", usize::MAX);
     let line = line.trim();
@@ -425,8 +428,8 @@ fn shorten(text: &str) -> String {
     line.get(..end).unwrap_or_default().to_owned()
 }
 
-/// Sorts a failure of the HTTP client. The address is left out: it may hold a token.
-pub(crate) fn transport(error: &reqwest::Error) -> CallError {
+/// Classifies an HTTP client error. The URL is left out, as it may hold a token.
+pub(crate) fn transport_error(error: &reqwest::Error) -> CallError {
     if error.is_timeout() && !error.is_connect() {
         CallError::Timeout
     } else if error.is_connect() {
@@ -450,7 +453,7 @@ mod tests {
     fn indexed_failures_are_read_with_numbers_and_strings() {
         let body = br#"{"code":400,"message":"Error processing attestations",
             "failures":[{"index":0,"message":"BAD_SIGNATURE"},{"index":"7","message":"OLD"},{"index":"x","message":"?"}]}"#;
-        let (message, failures) = read_refusal(body, &Secrets::default());
+        let (message, failures) = parse_error_body(body, &Secrets::default());
         assert_eq!(message, "Error processing attestations");
         assert_eq!(
             failures,
@@ -468,19 +471,20 @@ mod tests {
         let request =
             Request::post("/".into(), r#"[{"url":"https://builder.example/?key=Builder-Key"}]"#.into());
         let body = br#"{"message":"no route /Node-Key","failures":[{"index":0,"message":"Builder-Key is refused"}]}"#;
-        let (message, failures) = read_refusal(body, &http.secrets_of(&request));
+        let (message, failures) = parse_error_body(body, &http.secrets_of(&request));
         assert_eq!([message.as_str(), failures[0].message.as_str()], ["no route ***", "*** is refused"]);
     }
 
     #[test]
     fn a_body_that_is_not_json_is_kept_as_one_short_line() {
         let (message, failures) =
-            read_refusal("<html>\n bad gateway \u{1b}[31m é".repeat(100).as_bytes(), &Secrets::default());
+            parse_error_body("<html>\n bad gateway \u{1b}[31m é".repeat(100).as_bytes(), &Secrets::default());
         assert!(message.len() <= MAX_MESSAGE && message.starts_with("<html>  bad gateway"), "{message}");
         assert!(!message.chars().any(char::is_control));
         assert!(failures.is_empty());
         assert_eq!(
-            read_refusal(b"<html><head><title>502 Bad Gateway</title></head><body>", &Secrets::default()).0,
+            parse_error_body(b"<html><head><title>502 Bad Gateway</title></head><body>", &Secrets::default())
+                .0,
             "502 Bad Gateway"
         );
     }

@@ -1,23 +1,31 @@
 //! Talks to one or many beacon nodes.
 //!
-//! [`BeaconNodes`] is the entry point. It starts at once and needs no node to be up; each configured node is looked after by a task of
-//! its own (`supervise`): is it there, on our chain (`agreement`), in step (`health`), and do connections lie open for the next
-//! duty? Only the chain itself is waited for ([`BeaconNodes::chain`]), and only another chain than the expected one is an error
-//! that ends the process ([`ChainError`]).
+//! [`BeaconNodes`] is the entry point. It starts at once and needs no beacon node to be up. A task supervises
+//! each one (`supervise`): is it reachable, on our chain (`agreement`), synced (`health`), and are
+//! connections open for the next duty? Only the chain's configuration is waited for ([`BeaconNodes::chain`]),
+//! and only a wrong chain is an error that ends the process ([`ChainError`]).
 //!
-//! * Forks that the nodes announce and this program cannot follow are told, and from when on nothing may be signed (`forks`).
-//! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has verified (`optimism`).
-//! * A node that may have forgotten the fee recipients is told again (`informed`), and each node's relay has a state (`relay`).
-//! * One rule says which node is believed, for every read (`belief`). Among nodes with the same head, a score gives the order (`score`).
-//! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
-//!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).
-//! * Events of all nodes come through one bounded queue, each once, with the moment its first byte was read (`stream`, `sse`).
-//! * Slashings come from a stream of their own (`slashing_stream`) and from blocks; what they rest on is asked of every node (`witnesses`).
-//! * Of the blocks of all nodes in step the best by a deadline is taken (`offers`), and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
+//! * Announced forks that this program cannot follow are reported, with the epoch from which nothing may be
+//!   signed (`forks`).
+//! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has
+//!   verified (`optimism`).
+//! * Fee recipients are resent to a node that may have lost them (`informed`), and each node's relay has a
+//!   state (`relay`).
+//! * One rule decides which node to trust, for every read (`belief`). Among nodes with the same head, a score
+//!   gives the order (`score`).
+//! * Submissions go to all nodes at once; the first that accepts everything wins, partial rejections are
+//!   reported item by item (`broadcast`), and a batch that is rejected as a whole is retried in parts
+//!   (`parts`).
+//! * Events of all nodes come through one bounded queue, deduplicated, with the time their first byte was
+//!   read (`stream`, `sse`).
+//! * Slashings come from a separate stream (`slashing_stream`) and from blocks, and are cross-checked with
+//!   every node (`witnesses`).
+//! * The best block that the nodes in step build by a deadline is chosen (`offers`), and published through
+//!   all (`blocks`); from Gloas on its payload follows (`payloads`).
 //! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`).
 //!
-//! Every call has a budget, and every budget is a row in [`Budgets`]. Sources of the calls and their forms: beacon-APIs; how the
-//! reference node uses them: `ssv beacon/goclient`.
+//! Every call has a time budget in [`Budgets`]. Sources: beacon-APIs for the calls and their forms;
+//! `ssv beacon/goclient` for how the Go node uses them.
 
 mod api;
 mod ask;

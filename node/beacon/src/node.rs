@@ -1,4 +1,4 @@
-//! One beacon node: its connections and what is known about its condition.
+//! One beacon node: its connections and health.
 
 pub(crate) mod agreement;
 pub(crate) mod chain;
@@ -44,15 +44,15 @@ pub(crate) struct Node {
     pub requests: Requests,
     health: Mutex<Health>,
     usable: watch::Sender<bool>,
-    /// Notified when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
+    /// Notified when a call fails through the node's fault, so that its supervisor probes it at once.
     pub trouble: Notify,
-    /// Notified when it may have forgotten the fee recipients.
+    /// Notified when the node may have lost fee recipients.
     pub forgot: Notify,
-    /// Notified when it did not take them.
+    /// Notified if fee recipients fail.
     pub refused: Notify,
-    /// Notified when its stream of heads was found silent: the other streams probably are too.
+    /// Notified when the head event stream went silent; the other streams probably did too.
     pub went_silent: Notify,
-    /// The slot of the head that its event stream told last.
+    /// Slot of the last head event from this beacon node.
     pub told: watch::Sender<Option<Slot>>,
 }
 
@@ -74,25 +74,26 @@ impl Node {
         }
     }
 
-    /// The condition. Held for a few instructions only, never across an await.
+    /// Locks the health state. Hold it only briefly, never across an await.
     pub fn health(&self) -> MutexGuard<'_, Health> {
         self.health.lock()
     }
 
-    /// How far the node is from a perfect one.
+    /// The penalty score; lower is better.
     pub fn score(&self, best_head: Option<Slot>) -> Score {
         Score::of(&self.health(), best_head, self.id.0)
     }
 
-    /// Records whether the node is on our chain, and lets those go on who wait for it.
+    /// Records whether the beacon node is on our chain, and wakes waiting tasks.
     pub fn set_identity(&self, identity: Identity) {
         let usable = identity == Identity::Verified;
         self.health().identity = identity;
         self.usable.send_replace(usable);
     }
 
-    /// The node has called a block optimistic. It counts as optimistic until a later sync report says otherwise, which is asked for at once.
-    pub fn doubt(&self) {
+    /// Treats the beacon node as optimistic until a later sync report says otherwise, and triggers an
+    /// immediate probe.
+    pub fn set_optimistic(&self) {
         if self.health().optimistic_at.replace(std::time::Instant::now()).is_none() {
             self.trouble.notify_one();
         }
@@ -100,11 +101,11 @@ impl Node {
 
     /// Waits until the node has been found to be on our chain.
     pub async fn until_usable(&self) {
-        // The sender lives as long as the node, so this ends only with the condition.
+        // The sender lives as long as the node, so the wait cannot fail.
         let _ = self.usable.subscribe().wait_for(|usable| *usable).await;
     }
 
-    /// Sends one request, reads the answer with `read`, and remembers how it went.
+    /// Sends one request, parses the response with `read`, and records the result.
     pub async fn ask<T>(
         &self,
         call: Call,
@@ -114,7 +115,7 @@ impl Node {
     ) -> Result<T, CallError> {
         let started = Instant::now();
         let result = match self.http.send(request, deadline).await {
-            // A decoder quotes what it refuses.
+            // Parse errors may quote secrets.
             Ok(reply) => match read(&reply) {
                 Err(CallError::Malformed(why)) => Err(CallError::Malformed(self.http.hide(&why))),
                 read => read,
@@ -139,7 +140,7 @@ impl Node {
         result
     }
 
-    /// Remembers a failure, if it is the node's fault, and wakes its supervisor.
+    /// Records a failure, if it is the node's fault, and wakes its supervisor.
     pub fn note_failure(&self, call: Call, error: &CallError) {
         let is_answer = matches!(error, CallError::Status { .. });
         // No duty needs these, and they are slow on healthy nodes too.

@@ -1,7 +1,7 @@
-//! The configured beacon nodes as one: the only type the conductor speaks to.
+//! All configured beacon nodes behind one type, which the operator uses.
 
 use crate::ask::bids::Bids;
-use crate::ask::broadcast::{Outgoing, Submission, to_all};
+use crate::ask::broadcast::{Outgoing, Submission, submit_to_all};
 use crate::ask::cache::DataCache;
 use crate::ask::panel::Panel;
 use crate::ask::parts::Batch;
@@ -17,7 +17,7 @@ use crate::node::chain::slot_now;
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::health::Identity;
-use crate::node::optimism::{Named, Vouches};
+use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::requests::RequestKind;
 use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
@@ -43,7 +43,7 @@ pub enum ConnectError {
     /// The configuration cannot be used.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// An operator must decide.
+    /// A node's chain is wrong.
     #[error(transparent)]
     Chain(#[from] ChainError),
 }
@@ -71,7 +71,8 @@ impl Drop for Inner {
 }
 
 impl BeaconNodes {
-    /// Starts to look after the nodes and returns at once; none needs to be reachable. Call inside a tokio runtime.
+    /// Starts supervising the beacon nodes and returns at once; none needs to be up. Call inside a tokio
+    /// runtime.
     ///
     /// # Errors
     /// The addresses cannot be used, or the process has no TLS provider installed.
@@ -95,8 +96,8 @@ impl BeaconNodes {
     /// [`Self::start`], then [`Self::wait_for_chain`].
     ///
     /// # Errors
-    /// The settings cannot be used, or the nodes are on another chain than expected. Nodes that are down or syncing are no
-    /// error: they are waited for.
+    /// The settings cannot be used, or the nodes are on another chain than expected. Nodes that are down or
+    /// syncing are no error: they are waited for.
     pub async fn connect(
         settings: &Settings,
         expected: Expectations,
@@ -106,11 +107,11 @@ impl BeaconNodes {
         Ok((nodes, chain))
     }
 
-    /// The chain the nodes are on. Waits until every node was looked at once and one of them is on the expected chain; with
-    /// none reachable it waits on.
+    /// Returns the chain's spec. Waits until every beacon node was probed once and one is on the expected
+    /// chain; indefinitely if none is reachable.
     ///
     /// # Errors
-    /// Every node that answers is on another chain than expected, or two contradict each other. Exit class.
+    /// Every node that responds is on the wrong chain, or two contradict each other. This ends the process.
     pub async fn chain(&self) -> Result<Arc<BeaconSpec>, ChainError> {
         self.supervision().agreement.wait(|| true).await
     }
@@ -125,28 +126,30 @@ impl BeaconNodes {
         self.supervision().agreement.wait(|| self.all().iter().all(is_refused)).await
     }
 
-    /// Connects to other nodes, for [`Self::replace`], while those in use go on serving.
+    /// Connects to new beacon nodes, for [`Self::replace`], while the old ones serve.
     ///
     /// # Errors
-    /// One is on another chain, or fewer than must agree are ready after `patience`.
-    pub async fn try_others(&self, settings: &Settings, patience: Duration) -> Result<NodeSet, ReplaceError> {
+    /// One is on another chain, or fewer than must agree are ready after `max_wait`.
+    pub async fn try_others(&self, settings: &Settings, max_wait: Duration) -> Result<NodeSet, ReplaceError> {
         let agreement = &self.supervision().agreement;
         if agreement.spec().is_none() {
-            // While the chain is not settled, a node of another one would end the process. So they are tried apart first.
+            // Until our chain is known, a node on the wrong one would end the process. So try them in
+            // isolation first.
             let apart = Supervision::new(settings, agreement.expected, settings.urls.len());
-            NodeSet::ready(settings, &apart, patience).await?;
+            NodeSet::ready(settings, &apart, max_wait).await?;
         }
-        NodeSet::ready(settings, self.supervision(), patience).await
+        NodeSet::ready(settings, self.supervision(), max_wait).await
     }
 
-    /// Uses these nodes from now on. Calls that are under way finish at the old ones.
+    /// Switches to new beacon nodes. Pending calls finish on the old ones.
     pub fn replace(&self, set: NodeSet) {
         self.inner.set.send_replace(set);
         self.tell_again();
     }
 
-    /// Opens the event streams. They close when the receiver is dropped. The queue holds [`crate::node::stream::EVENT_QUEUE`] events;
-    /// at the bound the newest is dropped and counted ([`Status::events_dropped`]).
+    /// Opens the event streams. They close when the receiver is dropped. The queue holds
+    /// [`crate::node::stream::EVENT_QUEUE`] events; at the bound the newest is dropped and counted
+    /// ([`Status::events_dropped`]).
     #[must_use]
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
         let (sink, events) = Sink::new(Arc::clone(&self.inner.events_dropped));
@@ -154,8 +157,9 @@ impl BeaconNodes {
         events
     }
 
-    /// Hears slashings: the events of every node, on streams that close when the result is dropped, and those in every block that
-    /// [`Self::block_votes`] reads for anybody. One slashing may come many times, and none is verified.
+    /// Subscribes to slashings from every beacon node's events and from every block that
+    /// [`Self::block_votes`] reads. The streams close when the result is dropped. Slashings may repeat, and
+    /// are not verified.
     #[must_use]
     pub fn slashings(&self) -> Slashings {
         let (sets, supervision) = (self.inner.set.subscribe(), Arc::clone(self.supervision()));
@@ -170,7 +174,7 @@ impl BeaconNodes {
         Slashings { of_events, of_blocks }
     }
 
-    /// The condition of every node, for readiness, status pages and metrics.
+    /// The status of every node, for readiness, status pages and metrics.
     #[must_use]
     pub fn status(&self) -> Status {
         let belief = self.belief(None);
@@ -184,13 +188,17 @@ impl BeaconNodes {
         Status { nodes, agreement: self.agreement(), slot: self.slot_now(Call::Syncing).ok(), events_dropped }
     }
 
-    /// Asks each usable node for as many dated answers as [`NodeStatus::clock`] still lacks: for whoever cannot wait until duties have brought them.
+    /// Samples each usable beacon node's clock until [`NodeStatus::clock`] has an estimate, for callers that
+    /// cannot wait for duties to do that.
     pub async fn complete_clocks(&self) {
         let nodes = self.ordered(&self.belief(None));
-        futures::future::join_all(nodes.iter().map(|node| timekeeper::complete(self.budgets(), node))).await;
+        futures::future::join_all(
+            nodes.iter().map(|node| timekeeper::sample_until_known(self.budgets(), node)),
+        )
+        .await;
     }
 
-    /// How long requests took since the start, by node and kind.
+    /// Request timings since startup, by beacon node and kind.
     #[must_use]
     pub fn requests(&self) -> Vec<(NodeName, RequestKind, Timings)> {
         let mut all = Vec::new();
@@ -200,13 +208,13 @@ impl BeaconNodes {
         all
     }
 
-    /// A node does not do what it was told of duties to come, so all are to be told again.
+    /// Requests that duty preparations be resent to all beacon nodes.
     pub fn tell_again(&self) {
-        self.supervision().note_uninformed();
+        self.supervision().request_resend();
     }
 
     pub(crate) async fn submit(&self, call: Call, request: impl Into<Outgoing>) -> Result<Submission> {
-        to_all(self.supervision(), self.usable(call)?, call, request.into()).await
+        submit_to_all(self.supervision(), self.usable(call)?, call, request.into()).await
     }
 
     /// Submits a batch in JSON to every node; `fork` is for the calls that name one.
@@ -223,8 +231,9 @@ impl BeaconNodes {
         self.submit(call, Batch::new(call, path, fork.map(BeaconFork::name), items)?).await
     }
 
-    /// Counts up whenever a node may not know what all were told of duties to come (fee recipients, preferences, subscriptions): it came back, perhaps
-    /// from a restart, its event stream was opened again, or it did not take it. Then it is to be told again.
+    /// A counter that is incremented whenever duty preparations (fee recipients, preferences, subscriptions)
+    /// must be resent: a beacon node came back, perhaps from a restart, its event stream was reopened, or it
+    /// did not accept them.
     #[must_use]
     pub fn uninformed(&self) -> watch::Receiver<u64> {
         self.supervision().uninformed.subscribe()
@@ -236,7 +245,8 @@ impl BeaconNodes {
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
 
-    /// The forks that this node cannot follow as things are, or not with all beacon nodes; none before the chain is known.
+    /// Lists the forks that this node cannot follow now, or not with all beacon nodes; none before the chain
+    /// is known.
     #[must_use]
     pub fn fork_notices(&self) -> Vec<ForkNotice> {
         forks::notices(self.supervision(), &self.inner.set.borrow())
@@ -251,14 +261,14 @@ impl BeaconNodes {
         &self.inner.data
     }
 
-    /// The slot of one of the newest blocks, if a node told of it.
+    /// The slot of a recent block, if a beacon node reported it.
     #[must_use]
     pub fn slot_of(&self, block: Root) -> Option<Slot> {
         self.heads().slot_of(block)
     }
 
-    /// Whether a node has announced this block as optimistic, and none has verified it. While the only nodes that have a head are optimistic, so is every
-    /// block that none has told of: a node that syncs sends no events.
+    /// Whether a beacon node announced this block as optimistic, and none has verified it. An unknown block
+    /// also counts while all nodes with a head are optimistic, since a syncing node sends no events.
     #[must_use]
     pub fn is_unverified(&self, root: Root) -> bool {
         match self.supervision().verdicts.of(root) {
@@ -272,7 +282,8 @@ impl BeaconNodes {
         }
     }
 
-    /// As [`Self::is_unverified`], for a signature that also vouches for the block's payload. From Gloas on that follows the block.
+    /// Like [`Self::is_unverified`], for a signature that also vouches for the payload, which from Gloas on
+    /// follows the block.
     #[must_use]
     pub fn is_payload_unverified(&self, root: Root) -> bool {
         matches!(self.supervision().verdicts.of(root), Validity::AwaitsPayload(_)) || self.is_unverified(root)
@@ -302,7 +313,7 @@ impl BeaconNodes {
         self.budgets().of(call)
     }
 
-    /// The chain, which a usable node has settled.
+    /// The chain's spec, once it is known.
     pub(crate) fn spec(&self, call: Call) -> Result<Arc<BeaconSpec>> {
         self.supervision().agreement.spec().ok_or_else(|| self.no_usable_node(call))
     }
@@ -312,7 +323,7 @@ impl BeaconNodes {
         Ok(self.spec(call)?.preset)
     }
 
-    /// The slot that our clock shows.
+    /// The current slot by our clock.
     pub(crate) fn slot_now(&self, call: Call) -> Result<Slot> {
         Ok(slot_now(&*self.spec(call)?))
     }
@@ -334,7 +345,7 @@ impl BeaconNodes {
         self.inner.set.borrow().belief(self.supervision(), horizon)
     }
 
-    /// The usable nodes with a question for them. A head after `horizon` is not believed.
+    /// Prepares a request to the usable beacon nodes. Heads after `horizon` are ignored.
     pub(crate) fn panel(
         &self,
         call: Call,
@@ -349,7 +360,7 @@ impl BeaconNodes {
         Ok(Panel { call, budget: self.budget(call), nodes, question: question(belief) })
     }
 
-    /// The first answer of the best node. The next one is asked after a failure or the patience of the call.
+    /// Returns the first response, trying the best beacon node first, and the next after a failure or delay.
     pub(crate) async fn read_with<T, F>(
         &self,
         call: Call,
@@ -362,7 +373,7 @@ impl BeaconNodes {
         answers.into_iter().next().ok_or_else(|| self.no_usable_node(call))
     }
 
-    /// The answers of all nodes, of which slow ones get the patience of the call. There is at least one.
+    /// Collects the responses of all beacon nodes, waiting briefly for slow ones. Returns at least one.
     pub(crate) async fn survey<T, F>(
         &self,
         call: Call,
@@ -383,18 +394,18 @@ impl BeaconNodes {
     ) -> Result<T> {
         let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_either(&node, call, query, deadline, read).await
+            supervision.ask_with_fallback(&node, call, query, deadline, read).await
         };
         self.read_with(call, ask).await
     }
 
-    /// As [`Self::read`], for an answer that will be signed: the block that `named` finds in it must be verified.
+    /// Like [`Self::read`], for a response to be signed: the block that `named` finds in it must be verified.
     pub(crate) async fn read_verified<T>(
         &self,
         call: Call,
         query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-        named: impl Fn(&T) -> (Named, Vouches) + Copy,
+        named: impl Fn(&T) -> (NamedBlock, Vouches) + Copy,
     ) -> Result<T> {
         let (query, supervision) = (&query.into(), self.supervision());
         let ask = |node: Arc<Node>, deadline| async move {
@@ -403,13 +414,13 @@ impl BeaconNodes {
         self.read_with(call, ask).await
     }
 
-    /// As [`Self::read_verified`], but all nodes are asked, and the answer with the most `signers` is taken.
+    /// Like [`Self::read_verified`], but asks all nodes, and returns the response with the most `signers`.
     pub(crate) async fn read_fullest<T>(
         &self,
         call: Call,
         query: impl Into<Query>,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
-        named: impl Fn(&T) -> (Named, Vouches) + Copy,
+        named: impl Fn(&T) -> (NamedBlock, Vouches) + Copy,
         signers: impl Fn(&T) -> usize,
     ) -> Result<T> {
         let (query, supervision) = (&query.into(), self.supervision());

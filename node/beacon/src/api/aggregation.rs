@@ -1,16 +1,16 @@
-//! Aggregates and sync committee contributions: the fullest of all nodes, submitted to all.
+//! Aggregates and sync committee contributions: fetches the fullest, and submits to all beacon nodes.
 //!
-//! A node that has collected nothing says 404; when all say so the duty cannot be completed, and
-//! nobody is at fault ([`BeaconError::is_not_found`]). Some nodes say it with a whole answer that no validator takes part in: that counts as the
-//! same. Answers are held against the question: an aggregate of other data or of another
-//! committee would be signed in vain.
+//! A beacon node with nothing collected returns 404; if all do, the duty cannot be completed, and nobody is
+//! at fault ([`BeaconError::is_not_found`]). Some return an object without participants instead, which counts
+//! the same. Responses are validated: an aggregate of other data or of another committee would be signed in
+//! vain.
 
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
-use crate::node::optimism::{Named, Vouches};
+use crate::node::optimism::{NamedBlock, Vouches};
 use crate::nodes::BeaconNodes;
 use types::beacon::{
     AnyAttestation, AnyContribution, Attestation, AttestationElectra, SignedAggregate, SignedContribution,
@@ -29,7 +29,8 @@ pub enum Aggregate {
 }
 
 impl BeaconNodes {
-    /// The aggregate of one beacon committee's votes for the attestation data of this root, in a slot of `fork`.
+    /// Fetches the aggregate of one beacon committee for the attestation data `data_root`, in a slot of
+    /// `fork`.
     ///
     /// # Errors
     /// See [`BeaconError`]; [`BeaconError::is_not_found`] when no node has collected any.
@@ -47,19 +48,19 @@ impl BeaconNodes {
         );
         let read = |reply: &Reply| {
             let aggregate = read_aggregate(reply, fork, preset)?;
-            answers(&aggregate, slot, data_root, committee)?;
-            if voters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
+            validate_aggregate(&aggregate, slot, data_root, committee)?;
+            if count_attesters(&aggregate) == 0 { Err(nothing_collected()) } else { Ok(aggregate) }
         };
         let named = |aggregate: &Aggregate| {
-            let data = voted_for(aggregate);
-            (Named::Asked(data.beacon_block_root), Vouches::by(data))
+            let data = attestation_data_of(aggregate);
+            (NamedBlock::Asked(data.beacon_block_root), Vouches::by(data))
         };
-        self.read_fullest(Call::Aggregate, Request::get(path).prefer_ssz(), read, named, voters)
+        self.read_fullest(Call::Aggregate, Request::get(path).prefer_ssz(), read, named, count_attesters)
             .await
             .map_err(as_not_found)
     }
 
-    /// The votes of one sync subcommittee for this head block.
+    /// Fetches a sync subcommittee's contribution for a block.
     ///
     /// # Errors
     /// See [`BeaconError`]; [`BeaconError::is_not_found`] when no node has collected any.
@@ -80,18 +81,18 @@ impl BeaconNodes {
                 PresetName::Minimal => ByPreset::Minimal(read_object(reply)?),
             };
             let found = match &contribution {
-                ByPreset::Mainnet(contribution) => about(contribution),
-                ByPreset::Minimal(contribution) => about(contribution),
+                ByPreset::Mainnet(contribution) => contribution_key(contribution),
+                ByPreset::Minimal(contribution) => contribution_key(contribution),
             };
             if found != (slot, subcommittee, block_root) {
                 return Err(CallError::Malformed(
                     "contribution for a different slot, subcommittee or head".into(),
                 ));
             }
-            if signers(&contribution) == 0 { Err(nothing_collected()) } else { Ok(contribution) }
+            if count_signers(&contribution) == 0 { Err(nothing_collected()) } else { Ok(contribution) }
         };
-        let named = |_: &AnyContribution| (Named::Asked(block_root), Vouches::Block);
-        self.read_fullest(Call::Contribution, Request::get(path).prefer_ssz(), read, named, signers)
+        let named = |_: &AnyContribution| (NamedBlock::Asked(block_root), Vouches::Block);
+        self.read_fullest(Call::Contribution, Request::get(path).prefer_ssz(), read, named, count_signers)
             .await
             .map_err(as_not_found)
     }
@@ -125,7 +126,7 @@ impl BeaconNodes {
     }
 }
 
-/// The layout follows from the fork of the slot; a node that says otherwise is not believed.
+/// Parses an aggregate in the layout of `fork`; a conflicting version header is an error.
 fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result<Aggregate, CallError> {
     if let Some(said) =
         reply.version.filter(|said| said.has_electra_attestations() != fork.has_electra_attestations())
@@ -142,12 +143,12 @@ fn read_aggregate(reply: &Reply, fork: BeaconFork, preset: PresetName) -> Result
     .map(Aggregate::Electra)
 }
 
-/// What a node says that has nothing for us, in the words of the API.
+/// The 404 error of a beacon node with nothing to aggregate.
 fn nothing_collected() -> CallError {
     CallError::not_found("no signatures to aggregate")
 }
 
-/// Nimbus says with 400 that it has collected nothing.
+/// Maps Nimbus's 400 for "nothing collected" to 404.
 fn as_not_found(mut error: BeaconError) -> BeaconError {
     if let BeaconError::AllFailed { attempts, .. } = &mut error {
         for (_, failure) in attempts {
@@ -159,7 +160,7 @@ fn as_not_found(mut error: BeaconError) -> BeaconError {
     error
 }
 
-fn voted_for(aggregate: &Aggregate) -> &types::beacon::AttestationData {
+fn attestation_data_of(aggregate: &Aggregate) -> &types::beacon::AttestationData {
     match aggregate {
         Aggregate::Phase0(aggregate) => &aggregate.data,
         Aggregate::Electra(ByPreset::Mainnet(aggregate)) => &aggregate.data,
@@ -167,7 +168,7 @@ fn voted_for(aggregate: &Aggregate) -> &types::beacon::AttestationData {
     }
 }
 
-fn voters(aggregate: &Aggregate) -> usize {
+fn count_attesters(aggregate: &Aggregate) -> usize {
     match aggregate {
         Aggregate::Phase0(aggregate) => aggregate.aggregation_bits.num_set_bits(),
         Aggregate::Electra(ByPreset::Mainnet(aggregate)) => aggregate.aggregation_bits.num_set_bits(),
@@ -175,14 +176,14 @@ fn voters(aggregate: &Aggregate) -> usize {
     }
 }
 
-fn signers(contribution: &AnyContribution) -> usize {
+fn count_signers(contribution: &AnyContribution) -> usize {
     match contribution {
         ByPreset::Mainnet(contribution) => contribution.aggregation_bits.num_set_bits(),
         ByPreset::Minimal(contribution) => contribution.aggregation_bits.num_set_bits(),
     }
 }
 
-fn answers(
+fn validate_aggregate(
     aggregate: &Aggregate,
     slot: Slot,
     data_root: Root,
@@ -190,8 +191,12 @@ fn answers(
 ) -> Result<(), CallError> {
     let (data, of_committee) = match aggregate {
         Aggregate::Phase0(aggregate) => (&aggregate.data, aggregate.data.index == committee),
-        Aggregate::Electra(ByPreset::Mainnet(aggregate)) => (&aggregate.data, is_of(aggregate, committee)),
-        Aggregate::Electra(ByPreset::Minimal(aggregate)) => (&aggregate.data, is_of(aggregate, committee)),
+        Aggregate::Electra(ByPreset::Mainnet(aggregate)) => {
+            (&aggregate.data, is_of_committee(aggregate, committee))
+        }
+        Aggregate::Electra(ByPreset::Minimal(aggregate)) => {
+            (&aggregate.data, is_of_committee(aggregate, committee))
+        }
     };
     if data.slot != slot || data.tree_hash_root() != data_root {
         return Err(CallError::Malformed("aggregate for different attestation data".into()));
@@ -202,13 +207,13 @@ fn answers(
     Ok(())
 }
 
-/// Whether an aggregate is of this committee alone, as gossip demands.
-fn is_of<P: Preset>(aggregate: &AttestationElectra<P>, committee: CommitteeIndex) -> bool {
+/// Whether an aggregate covers only `committee`, as gossip requires.
+fn is_of_committee<P: Preset>(aggregate: &AttestationElectra<P>, committee: CommitteeIndex) -> bool {
     let bits = &aggregate.committee_bits;
     let set = usize::try_from(committee.0).is_ok_and(|index| bits.get(index).unwrap_or(false));
     set && bits.num_set_bits() == 1
 }
 
-fn about<P: Preset>(contribution: &SyncCommitteeContribution<P>) -> (Slot, u64, Root) {
+fn contribution_key<P: Preset>(contribution: &SyncCommitteeContribution<P>) -> (Slot, u64, Root) {
     (contribution.slot, contribution.subcommittee_index, contribution.beacon_block_root)
 }

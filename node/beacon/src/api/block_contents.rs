@@ -1,8 +1,8 @@
-//! What one block says about duties: who proposed it, on which parent, and whose votes are in it.
+//! Reads a block's proposer, parent, attestations and sync committee participation.
 //!
-//! Read from the blinded form of the block, which has all of that and no transactions, as a block of Gloas has by itself; how long the committees are that its attestations
-//! speak of is asked apart. The root is computed here from what was read, so
-//! that a block asked for by root is that block.
+//! It uses the blinded block, which has all of that without transactions, as a Gloas block does anyway. The
+//! beacon committees of its attestations are fetched separately. The block root is computed from the
+//! response, so a block requested by root is authentic.
 
 use crate::api::aggregation::Aggregate;
 use crate::http::call::Call;
@@ -28,12 +28,12 @@ use types::{
     ValidatorIndex,
 };
 
-/// Which block.
+/// A block ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BlockId {
-    /// The block with this root, on whatever branch.
+    /// The block with this root, on any branch.
     Root(Root),
-    /// The block of this slot on the branch of the head.
+    /// The block of this slot on the head's branch.
     Slot(Slot),
 }
 
@@ -58,7 +58,7 @@ impl fmt::Display for BlockId {
     }
 }
 
-/// The votes in one block, and whose block it is.
+/// The validator activity in one block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BlockVotes {
     /// Root of the block.
@@ -67,23 +67,24 @@ pub struct BlockVotes {
     pub slot: Slot,
     /// Its fork.
     pub fork: BeaconFork,
-    /// Who proposed it.
+    /// The proposer.
     pub proposer: ValidatorIndex,
-    /// The block before it.
+    /// Parent block root.
     pub parent_root: Root,
-    /// The attestations in it, in its order.
+    /// The attestations, in block order.
     pub attestations: Vec<Aggregate>,
-    /// The sync committee's seats, true for those that signed the parent.
+    /// One flag per sync committee seat, set if it signed the parent.
     pub sync_seats: Vec<bool>,
-    /// Validators that leave by it.
+    /// Validators that exit in it.
     pub exits: Vec<ValidatorIndex>,
 }
 
 impl BeaconNodes {
-    /// The votes in one block. Its slashings go to whoever listens to [`Self::slashings`].
+    /// Fetches a block's validator activity. Its slashings go to [`Self::slashings`].
     ///
     /// # Errors
-    /// See [`BeaconError`](crate::BeaconError); [`BeaconError::is_not_found`](crate::BeaconError::is_not_found) for an empty slot or an unknown root.
+    /// See [`BeaconError`](crate::BeaconError);
+    /// [`BeaconError::is_not_found`](crate::BeaconError::is_not_found) for an empty slot or an unknown root.
     pub async fn block_votes(&self, id: impl Into<BlockId>) -> Result<BlockVotes> {
         let (call, id) = (Call::BlockVotes, id.into());
         let preset = self.preset(call)?;
@@ -111,7 +112,8 @@ impl BeaconNodes {
         Ok(votes)
     }
 
-    /// Whether a block is of Gloas. Before that fork has a date no block is; the slot of one that was not heard of is asked for.
+    /// Whether a block is Gloas or later; never while that fork is unscheduled. Fetches the slot of an
+    /// unknown root.
     async fn is_of_gloas(&self, id: BlockId) -> Result<bool> {
         let call = Call::BlockVotes;
         if !self.fork_of(call, Slot(u64::MAX))?.is_gloas() {
@@ -127,9 +129,9 @@ impl BeaconNodes {
         Ok(self.fork_of(call, slot)?.is_gloas())
     }
 
-    /// The members of each beacon committee of a slot, by committee index and in their order, on the branch of the head: what is needed
-    /// to find one validator's bit in an attestation across committees. The slot's epoch is at most one from the head's. A slot of the
-    /// main network has some 30,000 members.
+    /// Fetches the members of each beacon committee of a slot, in order and by committee index, on the head's
+    /// branch. They locate a validator's bit in a multi-committee attestation. The slot's epoch must be
+    /// within one of the head's. A mainnet slot has some 30,000 members.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -137,7 +139,8 @@ impl BeaconNodes {
         let call = Call::Committees;
         let epoch = self.epoch_of(call, slot)?;
         let path = format!("/eth/v1/beacon/states/head/committees?epoch={}&slot={}", epoch.0, slot.0);
-        let read = |reply: &Reply| by_index(read_json::<Data<Vec<CommitteeJson>>>(reply)?.data, slot);
+        let read =
+            |reply: &Reply| committees_by_index(read_json::<Data<Vec<CommitteeJson>>>(reply)?.data, slot);
         self.read(call, Request::get(path), read).await
     }
 }
@@ -149,8 +152,11 @@ struct CommitteeJson {
     validators: Vec<Quoted>,
 }
 
-/// Members by committee, where every committee of the slot is named once.
-fn by_index(committees: Vec<CommitteeJson>, slot: Slot) -> Result<Vec<Vec<ValidatorIndex>>, CallError> {
+/// Orders the committees by index; each must appear exactly once.
+fn committees_by_index(
+    committees: Vec<CommitteeJson>,
+    slot: Slot,
+) -> Result<Vec<Vec<ValidatorIndex>>, CallError> {
     let wrong = || CallError::Malformed(format!("missing, duplicate or wrong committees for slot {slot}"));
     let mut found: Vec<Option<Vec<ValidatorIndex>>> = vec![None; committees.len()];
     for committee in committees {
@@ -223,7 +229,13 @@ fn votes_of<P: Preset>(
     macro_rules! of {
         ($block:expr, $attestations:expr) => {{
             let body = &$block.message.body;
-            Ok(votes(fork, &$block.message, $attestations, &body.sync_aggregate, &body.voluntary_exits))
+            Ok(collect_votes(
+                fork,
+                &$block.message,
+                $attestations,
+                &body.sync_aggregate,
+                &body.voluntary_exits,
+            ))
         }};
     }
     let electra = |attestation| Aggregate::Electra(layout(attestation));
@@ -234,7 +246,7 @@ fn votes_of<P: Preset>(
             of!(block, block.message.body.attestations.iter().cloned().map(electra).collect())
         }
         SignedProposal::Gloas(block) => {
-            // The bytes are those of Electra.
+            // Same SSZ encoding as Electra.
             let decode = |one: &AttestationGloas<P>| AttestationElectra::from_ssz_bytes(&one.as_ssz_bytes());
             let malformed = |error: DecodeError| CallError::Malformed(format!("{error:?}"));
             let attestations = block.message.body.attestations.iter().map(|one| decode(one).map(electra));
@@ -251,7 +263,7 @@ fn phase0(attestations: &[Attestation]) -> Vec<Aggregate> {
     attestations.iter().cloned().map(Aggregate::Phase0).collect()
 }
 
-fn votes<B: BlockBody, P: Preset>(
+fn collect_votes<B: BlockBody, P: Preset>(
     fork: BeaconFork,
     block: &BeaconBlock<B>,
     attestations: Vec<Aggregate>,

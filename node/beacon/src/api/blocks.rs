@@ -1,14 +1,14 @@
-//! Blocks: the best that the nodes in step build by a deadline, published through all.
+//! Fetches the best block built by a deadline, and publishes through all beacon nodes.
 //!
-//! Every node that is synced on the chosen head (`belief`) is asked at once, and once: it falls back to its own payload when its relay is silent, and
-//! would build a second block beside the first. It is asked again, without builders, only if it fails, or at the last moment
-//! at which that can save the slot. A node that lags would build on an old
-//! parent, and one that was cut off a moment ago would build without the votes of that time: these are asked only when the others fail or are silent. What is
-//! asked for is SSZ, and JSON is read too; what is sent is SSZ, and JSON to a node that does not take it. The bodies are bounded
-//! before they are read ([`crate::http::MAX_BODY`]). From Gloas on blocks are asked for otherwise: see `payloads`.
+//! Every beacon node on the chosen head (`belief`) is asked concurrently, and only once: it falls back to a
+//! local payload if its relay is silent, and a retry would build a second block. It is asked again, without
+//! builders, only if it fails, or at the last moment that can save the slot. A lagging node would build on an
+//! old parent, and one that was recently offline would miss attestations, so these are asked only if the
+//! others fail or are silent. Requests prefer SSZ but accept JSON; submissions use SSZ, or JSON for a node
+//! that rejects it. Body sizes are limited ([`crate::http::MAX_BODY`]). For Gloas and later, see `payloads`.
 
 use crate::api::builders::{BuilderConfig, BuilderEntry};
-use crate::api::offers::{Appraisal, BlockOffer, PayloadFacts, sort_by_worth};
+use crate::api::offers::{BlockOffer, PayloadFacts, ReportedValue, sort_by_worth};
 use crate::api::payloads;
 use crate::ask::broadcast::Outgoing;
 use crate::ask::panel::Chosen;
@@ -17,7 +17,7 @@ use crate::http::call::Call;
 use crate::http::error::{CallError, NodeName, Result};
 use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
-use crate::node::optimism::{Named, Vouches};
+use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::relay::RelayState;
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
@@ -32,38 +32,39 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::beacon::{AnyProposedBlock, AnySignedProposal};
 use types::{Address, BeaconFork, PresetName, Root, SignatureBytes, Slot};
 
-/// The point at infinity, which stands for the randomness of a block that nobody signs.
+/// The point at infinity, used as the RANDAO reveal of a block that nobody will sign.
 const NO_RANDAO: SignatureBytes = {
     let mut bytes = [0; 96];
     bytes[0] = 0xc0;
     SignatureBytes(bytes)
 };
 
-/// The block that a proposer wants.
+/// A block production request.
 #[derive(Debug, Clone)]
 pub struct BlockRequest {
     /// Its slot.
     pub slot: Slot,
-    /// Its randomness.
+    /// RANDAO reveal.
     pub randao: SignatureBytes,
     /// Its graffiti.
     pub graffiti: [u8; 32],
-    /// The weight of builders against the local execution client: 0 local, 100 whichever pays more, 2^64-1 builders.
+    /// Builder boost factor: 0 prefers the local payload, 100 whichever pays more, 2^64-1 builders.
     pub boost: u64,
-    /// What is wanted of builders from Gloas on.
+    /// Builder settings, from Gloas on.
     pub builders: BuilderConfig,
-    /// Who is to be paid, if that is known: a block for anybody else is the last choice.
+    /// The expected fee recipient, if known. A block paying another is the last choice.
     pub fee_recipient: Option<Address>,
-    /// How long after the request a better block is waited for, once there is one.
+    /// How long to wait for a better block once one has arrived, from the request.
     pub wait: Duration,
-    /// How long after the request a node that has not answered is asked for a local block too; longer than `wait`.
+    /// Delay after which a beacon node that has not responded is also asked for a local block; longer than
+    /// `wait`.
     pub last_resort: Duration,
-    /// The slot of the oldest parent on which the block would not be orphaned, if that is known.
+    /// Slot of the oldest parent on which the block would not be orphaned, if known.
     pub oldest_parent: Option<Slot>,
 }
 
 impl BlockRequest {
-    /// For the first block that comes, a builder's if its node finds that it pays more.
+    /// Requests the first block that arrives, from a builder if that pays more.
     #[must_use]
     pub fn new(slot: Slot, randao: SignatureBytes) -> Self {
         Self {
@@ -79,23 +80,23 @@ impl BlockRequest {
         }
     }
 
-    /// For a local block that nobody will sign, without a proposer's key.
+    /// Requests a local block that nobody will sign; needs no key.
     #[must_use]
     pub fn unsigned(slot: Slot) -> Self {
         Self { boost: 0, ..Self::new(slot, NO_RANDAO) }
     }
 
-    /// The randomness as the query has it.
-    pub(crate) fn reveal(&self) -> String {
+    /// The RANDAO part of the URL query.
+    pub(crate) fn randao_query(&self) -> String {
         let skip = if self.randao == NO_RANDAO { "&skip_randao_verification" } else { "" };
         format!("randao_reveal={}{skip}", self.randao)
     }
 
-    fn question(&self, fork: BeaconFork) -> Result<Query> {
+    fn block_query(&self, fork: BeaconFork) -> Result<Query> {
         if fork.is_gloas() {
-            return payloads::question(self);
+            return payloads::block_query(self);
         }
-        let (Self { slot, graffiti, boost, .. }, reveal) = (self, self.reveal());
+        let (Self { slot, graffiti, boost, .. }, reveal) = (self, self.randao_query());
         let path = format!(
             "/eth/v3/validator/blocks/{}?{reveal}&graffiti={}&builder_boost_factor={boost}",
             slot.0,
@@ -110,30 +111,31 @@ impl BlockRequest {
 pub struct ProducedBlock {
     /// The block: blinded if its payload comes from a relay, else with its blobs.
     pub proposal: AnyProposedBlock,
-    /// Its payload, from Gloas on, where the node has built that itself: to be published when its envelope is signed.
+    /// From Gloas on, the payload if the beacon node built it locally. It is published once its envelope is
+    /// signed.
     pub payload: Option<Box<OwnPayload>>,
-    /// The node that gave it.
+    /// Producing beacon node.
     pub node: NodeName,
-    /// All blocks that came in time, this one first.
+    /// All blocks received in time, this one first.
     pub offers: Vec<BlockOffer>,
 }
 
-/// One node's answer.
-struct Built {
+/// One node's block.
+struct BuiltBlock {
     proposal: AnyProposedBlock,
     payload: Option<OwnPayload>,
     builder_url: Option<HeaderValue>,
-    said: Appraisal,
+    said: ReportedValue,
 }
 
-impl Built {
+impl BuiltBlock {
     fn parent(&self) -> Root {
         PayloadFacts::of(&self.proposal).parent
     }
 }
 
 impl BeaconNodes {
-    /// The best block that the nodes build for this request.
+    /// Fetches the best block that the beacon nodes build.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -146,17 +148,17 @@ impl BeaconNodes {
             } else {
                 (read_block(reply, preset)?, None)
             };
-            answers(&proposal, request.slot, request.randao)?;
-            Ok(Built {
+            validate_block(&proposal, request.slot, request.randao)?;
+            Ok(BuiltBlock {
                 proposal,
                 payload,
                 builder_url: reply.builder_url.clone(),
-                said: Appraisal::of(reply),
+                said: ReportedValue::of(reply),
             })
         };
-        let parent = |built: &Built| (Named::Head(built.parent()), Vouches::Payload);
+        let parent = |built: &BuiltBlock| (NamedBlock::Head(built.parent()), Vouches::Payload);
         let local = BlockRequest { boost: 0, builders: BuilderConfig::default(), ..request.clone() };
-        let (wanted, local) = (&request.question(fork)?, &local.question(fork)?);
+        let (wanted, local) = (&request.block_query(fork)?, &local.block_query(fork)?);
         let asks_builders = request.boost > 0 || !request.builders.builders.is_empty();
         let ask = |node: Arc<Node>, deadline| async move {
             let ask =
@@ -177,7 +179,7 @@ impl BeaconNodes {
                 }
             }
         };
-        let basis = |node: &Node, built: &Built| {
+        let basis = |node: &Node, built: &BuiltBlock| {
             let parent = built.parent();
             Basis { root: Some(parent), slot: self.slot_of(parent).or(node.health().head_slot) }
         };
@@ -190,9 +192,9 @@ impl BeaconNodes {
     fn best_of(
         &self,
         request: &BlockRequest,
-        Chosen { best, worse }: Chosen<Built>,
+        Chosen { best, worse }: Chosen<BuiltBlock>,
     ) -> Option<ProducedBlock> {
-        let offer = |node: &Node, built: &Built| {
+        let offer = |node: &Node, built: &BuiltBlock| {
             let is_its =
                 |entry: &&BuilderEntry| built.builder_url.as_ref().is_some_and(|url| *url == entry.url);
             let entry = request.builders.builders.iter().find(is_its);
@@ -213,13 +215,13 @@ impl BeaconNodes {
             best.into_iter().chain(worse).map(|(node, built)| (offer(&node, &built), built)).collect();
         sort_by_worth(all.get_mut(..equals)?, fee_recipient);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
-        // Of the block that is taken the caller tells.
-        for offer in offers.iter().skip(1).filter(|offer| offer.pays_another(fee_recipient)) {
+        // The caller reports on the chosen block.
+        for offer in offers.iter().skip(1).filter(|offer| offer.has_wrong_fee_recipient(fee_recipient)) {
             let paid = offer.facts.fee_recipient.unwrap_or_default();
             tracing::warn!(node = %offer.node, %paid, "skipped a block with a wrong fee recipient: check the beacon node's settings");
             self.tell_again();
         }
-        let Built { proposal, payload, builder_url, .. } = built.into_iter().next()?;
+        let BuiltBlock { proposal, payload, builder_url, .. } = built.into_iter().next()?;
         if let Some(builder) = builder_url.filter(|_| proposal.fork().is_gloas()) {
             self.bids().note(proposal.block_root(), builder);
         }
@@ -231,15 +233,16 @@ impl BeaconNodes {
         })
     }
 
-    /// Publishes a signed block through every node: a full one with its blobs, a blinded one for the node or its relay to complete.
-    /// The first node that takes it ends the wait; a node that has the block already says 2xx too, or 202.
+    /// Publishes a signed block through every beacon node: a full one with its blobs, or a blinded one for
+    /// the node or its relay to unblind. Returns once one accepts it; a node that already has the block also
+    /// returns 2xx.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError); no node took it.
     pub async fn publish_block(&self, proposal: &AnySignedProposal) -> Result<()> {
         let path =
             if proposal.is_blinded() { "/eth/v2/beacon/blinded_blocks" } else { "/eth/v2/beacon/blocks" };
-        // Before Gloas there are no bids, and the root would cost the hashing of all transactions.
+        // Before Gloas there are no bids, and computing the root would hash all transactions.
         let builder =
             proposal.fork().is_gloas().then(|| self.bids().builder_of(proposal.block_root())).flatten();
         let fork = proposal.fork().name();
@@ -250,11 +253,13 @@ impl BeaconNodes {
             let body = serde_json::to_vec(proposal.as_ref()).ok()?;
             Some(Request::post(path.into(), body.into()).version(fork).builder_url(builder.clone()))
         };
-        self.submit(Call::PublishBlock, Outgoing::or_in_json(request, Box::new(in_json))).await.map(|_| ())
+        self.submit(Call::PublishBlock, Outgoing::with_json_fallback(request, Box::new(in_json)))
+            .await
+            .map(|_| ())
     }
 }
 
-/// The envelope of a produced block.
+/// JSON wrapper of a produced block.
 #[derive(Deserialize)]
 struct BlockJson<'a> {
     version: BeaconFork,
@@ -266,7 +271,7 @@ struct BlockJson<'a> {
 fn read_block(reply: &Reply, preset: PresetName) -> Result<AnyProposedBlock, CallError> {
     match reply.encoding {
         Encoding::Ssz => {
-            let fork = before_gloas(
+            let fork = require_before_gloas(
                 reply.version.ok_or_else(|| CallError::missing_header("Eth-Consensus-Version"))?,
             )?;
             let blinded =
@@ -276,15 +281,15 @@ fn read_block(reply: &Reply, preset: PresetName) -> Result<AnyProposedBlock, Cal
         Encoding::Json => {
             let BlockJson { version, execution_payload_blinded, data } =
                 serde_json::from_slice(&reply.body).map_err(CallError::malformed)?;
-            let (fork, blinded) = (before_gloas(version)?, execution_payload_blinded);
+            let (fork, blinded) = (require_before_gloas(version)?, execution_payload_blinded);
             AnyProposedBlock::of_json(preset, fork, blinded, data.get().as_bytes())
                 .map_err(CallError::malformed)
         }
     }
 }
 
-/// A block of Gloas is no answer to this form of the call.
-fn before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
+/// Rejects Gloas, which this endpoint cannot serve.
+fn require_before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
     if fork.is_gloas() {
         Err(CallError::Malformed(format!("{fork} block in a slot before that fork")))
     } else {
@@ -292,8 +297,8 @@ fn before_gloas(fork: BeaconFork) -> Result<BeaconFork, CallError> {
     }
 }
 
-/// Holds a block against the question: one for another slot or with other randomness would be refused by the chain.
-fn answers(block: &AnyProposedBlock, slot: Slot, randao: SignatureBytes) -> Result<(), CallError> {
+/// Checks the block's slot and RANDAO reveal against the request; the chain would reject a mismatch.
+fn validate_block(block: &AnyProposedBlock, slot: Slot, randao: SignatureBytes) -> Result<(), CallError> {
     if block.slot() != slot {
         return Err(CallError::Malformed(format!(
             "got a block for slot {}, requested slot {slot}",

@@ -1,4 +1,4 @@
-//! What a proposer wants of builders, from Gloas on.
+//! A proposer's builder settings, from Gloas on.
 
 use crate::http::quoted::Quoted;
 use serde::Serialize;
@@ -6,33 +6,33 @@ use std::fmt;
 use types::PublicKeyBytes;
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 
-/// The builders that a beacon node asks for a block, and the least that their bids must pay.
+/// The builders that a beacon node asks for bids, and the minimum that a bid must pay.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BuilderConfig {
-    /// For bids from the gossip network, in gwei.
+    /// Minimum for gossiped bids, in gwei.
     pub min_bid: u64,
-    /// Those that the node asks directly.
+    /// Builders that are asked directly.
     pub builders: Vec<BuilderEntry>,
 }
 
 /// One builder that a beacon node asks directly.
 #[derive(Clone, PartialEq, Eq)]
 pub struct BuilderEntry {
-    /// Where it is reached.
+    /// The builder's URL.
     pub url: String,
-    /// The proposer's authorisation to ask it in this slot.
+    /// The proposer's authorisation to request a bid.
     pub auth: SignedBuilderRequestAuth,
-    /// The keys that its bids must be signed with; any if there are none.
+    /// Keys that may sign the builder's bids; any if empty.
     pub public_keys: Vec<PublicKeyBytes>,
-    /// The most that counts of what it promises to pay in the payload, in gwei.
+    /// Cap on how much of a promised execution payment counts, in gwei.
     pub max_execution_payment: u64,
-    /// The least that its bid must pay, in gwei.
+    /// The builder's minimum bid, in gwei.
     pub min_bid: u64,
-    /// The weight of its bid against the local payload, in percent.
+    /// Weight of the bid against the local payload, in percent.
     pub boost: u64,
 }
 
-/// Address and authorisation may hold access tokens.
+/// Hides URL and auth, which may hold access tokens.
 impl fmt::Debug for BuilderEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("BuilderEntry").finish_non_exhaustive()
@@ -58,7 +58,7 @@ struct EntryBody<'a> {
 }
 
 impl BuilderConfig {
-    /// As it is sent, with `boost` as the weight of bids from the gossip network.
+    /// Builds the request body. `boost` is the weight of gossiped bids.
     pub(crate) fn body(&self, boost: u64) -> Body<'_> {
         let builders = self.builders.iter().map(|entry| EntryBody {
             url: &entry.url,

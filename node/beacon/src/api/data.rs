@@ -10,7 +10,7 @@ use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::Node;
-use crate::node::optimism::{Named, Vouches};
+use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::supervise::{Query, Supervision};
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
@@ -24,14 +24,14 @@ use types::rules::BeaconSpec;
 use types::{BeaconFork, CommitteeIndex, Epoch, Slot};
 
 impl BeaconNodes {
-    /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
-    /// whether the payload of the head is there. Every usable node that is not optimistic is asked at
-    /// once; but if `head_source`, whose event started the duty, has the slot's block, those that lack it are asked later (`hold`). Which answer is taken and how long others are
-    /// waited for is `belief`'s.
+    /// Returns a slot's attestation data, fetched once for all callers. `index` is 0 from Electra on; in a
+    /// Gloas response it says whether the head's payload is present. All usable, non-optimistic beacon nodes
+    /// are asked concurrently. But if `head_source`, whose event started the duty, has the slot's block,
+    /// nodes without it are asked later (`hold`). `belief` picks the response and the wait.
     ///
     /// # Errors
-    /// See [`BeaconError`]; shared by all who wait for the same fetch. [`CallError::Outvoted`] among the attempts: too few nodes agree
-    /// on the checkpoints.
+    /// See [`BeaconError`]; all callers of one fetch share it. An attempt with [`CallError::Outvoted`] means
+    /// too few nodes agree on the checkpoints.
     pub async fn attestation_data(
         &self,
         slot: Slot,
@@ -48,10 +48,10 @@ impl BeaconNodes {
     fn fetcher(&self, slot: Slot, index: CommitteeIndex, head_source: Option<NodeId>) -> Result<Fetcher> {
         let call = Call::AttestationData;
         let is_gloas = self.fork_of(call, slot)?.is_gloas();
-        let asked = Asked { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas };
+        let asked = DataRequest { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas };
         // After half of the slot, another attempt could miss the aggregates.
         let spec = self.spec(call)?;
-        let is_last_chance = time_into(&spec, slot) >= Duration::from_secs(spec.seconds_per_slot) / 2;
+        let is_last_chance = time_into_slot(&spec, slot) >= Duration::from_secs(spec.seconds_per_slot) / 2;
         let question = |belief| Question::attestation(belief, slot, self.budgets().choice, is_last_chance);
         let panel = self.panel(call, None, question)?;
         let (hold, supervision) =
@@ -59,7 +59,7 @@ impl BeaconNodes {
         Ok(Fetcher { panel, supervision, asked, agreement: self.agreement(), hold })
     }
 
-    /// How long nodes that lack the block of a slot are not asked.
+    /// Sets the delay for beacon nodes without the slot's block.
     fn hold(&self, slot: Slot, nodes: &[Arc<Node>], head_source: Option<NodeId>) -> Result<Hold> {
         let (call, now) = (Call::AttestationData, Instant::now());
         let (budgets, spec, agreement) = (self.budgets(), self.spec(call)?, self.agreement());
@@ -72,53 +72,53 @@ impl BeaconNodes {
             let held = if sole.is_some() { budgets.data.patience } else { budgets.choice };
             return Ok(Hold::new(slot, if source.is_some() { now + held } else { now }, sole));
         }
-        // The rest of the budget is for the question.
+        // Keep a quarter of the budget to fetch.
         let longest = (budgets.data.total / 4).saturating_mul(3);
         if heads.iter().filter(|head| **head < slot).count() < agreement {
             return Ok(Hold::for_target(slot, now + longest));
         }
-        // Those that lack it can agree on the block before, which is better than a late vote.
-        let due = votes_due(Duration::from_secs(spec.seconds_per_slot), self.fork_of(call, slot)?);
+        // Nodes without the block can agree on the previous one, which beats attesting late.
+        let due = attestation_deadline(Duration::from_secs(spec.seconds_per_slot), self.fork_of(call, slot)?);
         Ok(Hold::new(
             slot,
-            now + due.saturating_sub(time_into(&spec, slot)).min(longest).max(budgets.choice),
+            now + due.saturating_sub(time_into_slot(&spec, slot)).min(longest).max(budgets.choice),
             None,
         ))
     }
 }
 
-/// How long ago a slot began.
-fn time_into(spec: &BeaconSpec, slot: Slot) -> Duration {
+/// Time since `slot` began.
+fn time_into_slot(spec: &BeaconSpec, slot: Slot) -> Duration {
     let start = spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
     Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start))
 }
 
 /// How far into a slot of this length attestations are due.
-fn votes_due(slot: Duration, fork: BeaconFork) -> Duration {
+fn attestation_deadline(slot: Duration, fork: BeaconFork) -> Duration {
     slot / if fork.is_gloas() { 4 } else { 3 }
 }
 
-/// What was asked for.
+/// Request parameters.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Asked {
+pub(crate) struct DataRequest {
     slot: Slot,
     index: CommitteeIndex,
     epoch: Epoch,
-    /// The index of the answer is no committee: 0 or 1, whether the payload of the head is there.
+    /// From Gloas on, the response's index is no committee but 0 or 1: payload absent or present.
     is_gloas: bool,
 }
 
-impl Asked {
+impl DataRequest {
     fn fits(self, index: CommitteeIndex) -> bool {
         if self.is_gloas { index <= CommitteeIndex(1) } else { index == self.index }
     }
 }
 
-/// One fetch, which goes on for all who wait for it when the first of them has gone.
+/// A shared fetch of attestation data. It goes on if its first caller is cancelled.
 struct Fetcher {
     panel: Panel,
     supervision: Arc<Supervision>,
-    asked: Asked,
+    asked: DataRequest,
     agreement: usize,
     hold: Hold,
 }
@@ -129,7 +129,8 @@ impl Fetcher {
         let request = &Query::from(request(*asked));
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, *asked);
-            let named = |data: &AttestationData| (Named::Head(data.beacon_block_root), Vouches::by(data));
+            let named =
+                |data: &AttestationData| (NamedBlock::Head(data.beacon_block_root), Vouches::by(data));
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
             hold.ask(supervision, &node, question).await
@@ -149,11 +150,11 @@ impl Fetcher {
             }
             failed
         })?;
-        // From Gloas on, a node that has the head's payload knows better than one that has not.
+        // From Gloas on, prefer a beacon node that has the head's payload (index 1).
         let Some((node, data)) = chosen.best.into_iter().min_by_key(|(_, data)| Reverse(data.index)) else {
             return Err(BeaconError::NoUsableNode { call: panel.call, nodes: Vec::new() });
         };
-        // With a head its ancestors are verified, though no event may have said so.
+        // A verified head implies verified ancestors, even without their events.
         for root in [data.source.root, data.target.root] {
             if matches!(supervision.verdicts.of(root), Validity::Optimistic(_)) {
                 supervision.verdicts.note(node.id, root, Validity::Verified);
@@ -163,14 +164,14 @@ impl Fetcher {
     }
 }
 
-fn request(asked: Asked) -> Request {
+fn request(asked: DataRequest) -> Request {
     let path =
         format!("/eth/v1/validator/attestation_data?slot={}&committee_index={}", asked.slot.0, asked.index.0);
     Request::get(path).prefer_ssz()
 }
 
-/// Reads the answer and holds it against the question: a node that answers another question is not believed.
-fn read(reply: &Reply, asked: Asked) -> Result<AttestationData, CallError> {
+/// Parses attestation data, and validates its slot, index and checkpoint epochs against the request.
+fn read(reply: &Reply, asked: DataRequest) -> Result<AttestationData, CallError> {
     let data: AttestationData = read_object(reply)?;
     if data.slot != asked.slot || !asked.fits(data.index) {
         return Err(CallError::Malformed(format!(
@@ -202,7 +203,7 @@ mod tests {
     fn the_hold_ends_when_the_fork_has_votes_due() {
         let network = test_support::rules::mainnet();
         for fork in [BeaconFork::Fulu, BeaconFork::Gloas] {
-            let due = votes_due(Duration::from_millis(network.slot_millis()), fork);
+            let due = attestation_deadline(Duration::from_millis(network.slot_millis()), fork);
             assert_eq!(due, Duration::from_millis(network.votes_due_millis(fork)));
         }
     }
@@ -213,12 +214,12 @@ mod tests {
         let ssz = Reply { encoding: Encoding::Ssz, body: Bytes::from_static(SSZ), ..Reply::default() };
         let slot: Data<AttestationData> = read_json(&json).unwrap();
         let slot = slot.data.slot;
-        let asked = Asked { slot, index: CommitteeIndex(0), epoch: Epoch(slot.0 / 8), is_gloas: false };
+        let asked = DataRequest { slot, index: CommitteeIndex(0), epoch: Epoch(slot.0 / 8), is_gloas: false };
         assert_eq!(read(&json, asked).unwrap(), read(&ssz, asked).unwrap());
         for other in [
-            Asked { slot: Slot(slot.0 + 1), ..asked },
-            Asked { index: CommitteeIndex(1), ..asked },
-            Asked { epoch: Epoch(asked.epoch.0 + 1), ..asked },
+            DataRequest { slot: Slot(slot.0 + 1), ..asked },
+            DataRequest { index: CommitteeIndex(1), ..asked },
+            DataRequest { epoch: Epoch(asked.epoch.0 + 1), ..asked },
         ] {
             assert!(read(&ssz, other).is_err(), "the answer to another question");
         }

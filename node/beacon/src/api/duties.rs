@@ -33,7 +33,7 @@ pub struct AttesterDuty {
     pub committee_length: u64,
     /// Beacon committees of the slot.
     pub committees_at_slot: u64,
-    /// Its place in the committee.
+    /// Position in the committee.
     pub validator_committee_index: u64,
 }
 
@@ -44,27 +44,27 @@ pub struct SyncDuty {
     pub public_key: PublicKeyBytes,
     /// Its index.
     pub validator_index: ValidatorIndex,
-    /// Its seats in the committee, ascending as given; at least one.
+    /// Committee positions, ascending as received; at least one.
     pub seats: Vec<u64>,
 }
 
-/// The attester duties of an epoch for the indices asked.
+/// An epoch's attester duties for some validators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AttesterDuties {
-    /// The block these duties depend on: when a head event names another, they are stale.
+    /// The block these duties depend on. They are stale once a head event names another.
     pub dependent_root: Root,
     /// Computed on a head that no execution client has verified.
     pub execution_optimistic: bool,
-    /// One per active validator asked.
+    /// One per active validator.
     pub duties: Vec<AttesterDuty>,
 }
 
-/// The sync committee duties for the indices asked.
+/// Sync committee duties for some validators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyncDuties {
     /// Computed on a head that no execution client has verified.
     pub execution_optimistic: bool,
-    /// One per validator that sits in the committee.
+    /// One per validator in the sync committee.
     pub duties: Vec<SyncDuty>,
 }
 
@@ -79,17 +79,18 @@ pub struct ProposerDuty {
     pub slot: Slot,
 }
 
-/// The proposers of an epoch: of the whole chain, one a slot.
+/// All of the chain's proposers in an epoch, one per slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProposerDuties {
-    /// The block these duties depend on. In the first form of the call it is the last before the epoch, which a head event of the epoch
-    /// names as its [`current_duty_dependent_root`](crate::Head::current_duty_dependent_root); in the second, the last before the
-    /// epoch before, [`previous_duty_dependent_root`](crate::Head::previous_duty_dependent_root). When a head names neither so,
-    /// the duties are stale.
+    /// The block these duties depend on. With the v1 endpoint it is the last block before the epoch, a head
+    /// event's [`current_duty_dependent_root`](crate::Head::current_duty_dependent_root); with v2 the last
+    /// before the previous epoch,
+    /// [`previous_duty_dependent_root`](crate::Head::previous_duty_dependent_root). If a head event matches
+    /// neither, the duties are stale.
     pub dependent_root: Root,
     /// Computed on a head that no execution client has verified.
     pub execution_optimistic: bool,
-    /// In the order of the answer.
+    /// Duties in response order.
     pub duties: Vec<ProposerDuty>,
 }
 
@@ -115,12 +116,13 @@ impl From<&AttesterDuty> for ValidatorDuty {
     }
 }
 
-/// Seats in one duty, as the protocol writes it.
+/// The SSV protocol's limit on seats per duty.
 const SEATS: usize = 13;
 
 impl SyncDuty {
-    /// The duty of one slot of the period. One signature serves all seats of a validator; of more than [`SEATS`] some from everywhere in the
-    /// committee are named, so that as many subcommittees as possible get a contribution.
+    /// Builds the duty for one slot. One signature covers all of a validator's seats. If it has more than
+    /// [`SEATS`], an evenly spread subset is listed, so that as many subcommittees as possible get a
+    /// contribution.
     #[must_use]
     pub fn at(&self, slot: Slot) -> ValidatorDuty {
         let count = self.seats.len();
@@ -139,7 +141,7 @@ impl SyncDuty {
 }
 
 impl BeaconNodes {
-    /// Attester duties of an epoch (at most one ahead) for these validators. No validators, no call.
+    /// Fetches an epoch's attester duties (at most one ahead). `indices` must not be empty.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -170,14 +172,14 @@ impl BeaconNodes {
     /// See [`BeaconError`].
     pub async fn sync_committee(&self, epoch: Epoch) -> Result<Vec<ValidatorIndex>> {
         let request = Request::get(format!("/eth/v1/beacon/states/head/sync_committees?epoch={}", epoch.0));
-        // A committee has 512 seats, each named twice.
+        // 512 seats, each listed twice.
         let request = request.up_to(64 * 1024);
         let answer: Data<SyncCommitteeJson> = self.read(Call::SyncCommittee, request, read_json).await?;
         Ok(answer.data.validators.into_iter().map(|index| ValidatorIndex(index.0)).collect())
     }
 
-    /// The proposers of an epoch (at most one ahead), whoever they belong to. Asked for in the first form of the call, as in the
-    /// reference node, and in the second where a node does not have the first any more and no other has answered.
+    /// Fetches all proposers of an epoch (at most one ahead). Uses the v1 endpoint, like the Go node, and
+    /// falls back to v2 if a beacon node no longer has v1 and no other has responded.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -191,7 +193,7 @@ impl BeaconNodes {
         }
     }
 
-    /// As [`Self::proposer_duties`], in the second form alone: preferences name its dependent root.
+    /// Like [`Self::proposer_duties`], but v2 only: proposer preferences need its dependent root.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -244,11 +246,11 @@ impl BeaconNodes {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DependentRoots {
     MustMatch,
-    /// Clients name different roots for the same proposers in the first form of that call.
+    /// Clients report different roots for the same proposers on the v1 endpoint.
     MayDiffer,
 }
 
-/// Reads the duties of an epoch. An answer about another epoch is refused: its duties would never be found under their slots.
+/// Parses an epoch's duties. Rejects a response for another epoch, whose duties would never be found by slot.
 fn read_duties<T: DeserializeOwned>(
     reply: &Reply,
     epoch: Epoch,
@@ -276,7 +278,7 @@ pub(crate) fn indices_request(
     Ok(Request::post(format!("/eth/v1/validator/duties/{kind}/{}", epoch.0), encode(call, &indices)?))
 }
 
-/// Duties that depend on a block.
+/// A duties response body.
 #[derive(Deserialize)]
 pub(crate) struct DutiesJson<T> {
     pub dependent_root: Root,
@@ -285,7 +287,7 @@ pub(crate) struct DutiesJson<T> {
     pub data: Vec<T>,
 }
 
-/// Of a duty without a beacon committee: whose it is, and when.
+/// A duty with only a validator and a slot, and no committee.
 #[derive(Deserialize, PartialEq, Eq, Hash)]
 pub(crate) struct SlotDutyJson {
     pub pubkey: PublicKeyBytes,

@@ -1,4 +1,4 @@
-//! What is justified and final. Both end in records that last, so both obey `beacon.agreement`.
+//! Finality checkpoints. They are stored for good, so they obey `beacon.agreement`.
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName, Result};
@@ -14,12 +14,12 @@ use std::sync::Arc;
 use std::time::Instant;
 use types::{Checkpoint, Epoch, Slot};
 
-/// What the head state holds as justified and final.
+/// The finality checkpoints of the head state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub struct Finality {
     /// Justified one epoch earlier.
     pub previous_justified: Checkpoint,
-    /// Justified now: the source of new votes.
+    /// The source of new attestations.
     pub current_justified: Checkpoint,
     /// Final.
     pub finalized: Checkpoint,
@@ -27,17 +27,17 @@ pub struct Finality {
 
 const CALL: Call = Call::Finality;
 
-/// What the nodes in step say.
+/// Responses of synced nodes.
 #[derive(Debug, Default)]
-struct Poll {
+struct FinalityPoll {
     answers: Vec<(NodeName, Finality)>,
     failures: Vec<(NodeName, CallError)>,
-    /// Nodes that failed, and whose answer is still hoped for.
+    /// Number of failed nodes that may still respond later.
     awaited: usize,
 }
 
-impl Poll {
-    /// Each answer's checkpoint of one kind, with the number of nodes that have it.
+impl FinalityPoll {
+    /// Pairs each response with the number of beacon nodes sharing its checkpoint.
     fn count(&self, which: fn(&Finality) -> Checkpoint) -> Vec<(NodeName, Finality, usize)> {
         let voices =
             |one: &Finality| self.answers.iter().filter(|(_, other)| which(other) == which(one)).count();
@@ -46,7 +46,7 @@ impl Poll {
 }
 
 impl BeaconNodes {
-    /// What is justified and final at the head, from a node whose finalized checkpoint as many have as must agree.
+    /// Fetches the head's checkpoints. At least `beacon.agreement` beacon nodes must share the finalized one.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -64,15 +64,16 @@ impl BeaconNodes {
         let agreed = poll.count(which).into_iter().filter(|(_, _, voices)| *voices >= needed);
         let earliest =
             agreed.map(|(_, finality, _)| finality).min_by_key(|finality| finality.finalized.epoch);
-        earliest.ok_or_else(|| self.undecided(poll, which))
+        earliest.ok_or_else(|| self.disagreement_error(poll, which))
     }
 
-    /// The justified epoch that as many nodes in step have as must agree, if no other has as many. It becomes a source floor: one that is too high
-    /// silences a share, and one that is too low lets it surround an earlier vote.
+    /// Returns the justified epoch that `beacon.agreement` synced beacon nodes report, if no other epoch has
+    /// as many. It becomes a source watermark: too high stops a share from signing, too low allows a surround
+    /// vote.
     ///
     /// # Errors
-    /// It is not known: too few nodes are synced and verified, they do not agree, one that could dispute it has not answered,
-    /// or as many have told a later one, even if they are down or behind by now.
+    /// Too few beacon nodes are synced and verified, they disagree, one that could dispute the epoch has not
+    /// responded, or as many have reported a later one, even if now down or behind.
     pub async fn justified(&self) -> Result<Epoch> {
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
         let (needed, counted) = (self.agreement(), poll.count(which));
@@ -83,10 +84,12 @@ impl BeaconNodes {
             let rival = epochs().filter(|(epoch, _)| epoch != agreed).map(|(_, voices)| voices).max();
             rival.unwrap_or(0).saturating_add(poll.awaited) < needed
         };
-        let Some(agreed) = agreed.filter(is_certain) else { return Err(self.undecided(poll, which)) };
-        let mut attempts = self.told_later(agreed);
+        let Some(agreed) = agreed.filter(is_certain) else {
+            return Err(self.disagreement_error(poll, which));
+        };
+        let mut attempts = self.later_epoch_reports(agreed);
         if attempts.len() < needed {
-            attempts = self.first_untold(agreed)?.into_iter().collect();
+            attempts = self.missing_first_report(agreed)?.into_iter().collect();
         }
         if attempts.is_empty() {
             return Ok(agreed);
@@ -94,8 +97,9 @@ impl BeaconNodes {
         Err(BeaconError::AllFailed { call: CALL, budget: self.budget(CALL).total, attempts })
     }
 
-    /// The nodes whose last word was a later justified epoch. A vote with that source may exist, whatever has become of them.
-    fn told_later(&self, agreed: Epoch) -> Vec<(NodeName, CallError)> {
+    /// Lists beacon nodes that last reported a later justified epoch. An attestation with that source may
+    /// exist.
+    fn later_epoch_reports(&self, agreed: Epoch) -> Vec<(NodeName, CallError)> {
         let told = |node: &Arc<Node>| {
             let epoch = node.health().justified.filter(|epoch| *epoch > agreed)?;
             Some((node.name.clone(), CallError::ToldLater { epoch }))
@@ -103,8 +107,9 @@ impl BeaconNodes {
         self.all().iter().filter_map(told).collect()
     }
 
-    /// A start forgets every word. So where one node is enough, a spare's counts only once the first node has told its own, or if none can be later.
-    fn first_untold(&self, agreed: Epoch) -> Result<Option<(NodeName, CallError)>> {
+    /// Reports are lost on restart. So with an agreement of 1, a fallback node counts only once the first has
+    /// reported, or if no epoch can be later.
+    fn missing_first_report(&self, agreed: Epoch) -> Result<Option<(NodeName, CallError)>> {
         let slots = self.preset(CALL)?.slots_per_epoch();
         let is_latest = self.slot_now(CALL)?.get() < agreed.get().saturating_add(2).saturating_mul(slots);
         let is_awaited = |node: &&Arc<Node>| {
@@ -117,9 +122,10 @@ impl BeaconNodes {
         Ok(first.map(|node| (node.name.clone(), CallError::FirstUntold)))
     }
 
-    /// Asks all verified nodes, and counts those in step. One that has failed for an epoch is not hoped for any more.
-    async fn poll(&self) -> Result<Poll> {
-        let [in_step, behind] = self.witnesses()?;
+    /// Polls all verified beacon nodes, and counts those in step. One that has failed for an epoch is not
+    /// awaited.
+    async fn poll(&self) -> Result<FinalityPoll> {
+        let [in_step, behind] = self.split_by_lag()?;
         let (request, deadline) =
             (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
         let ask = |node: Arc<Node>| async move {
@@ -129,14 +135,14 @@ impl BeaconNodes {
         };
         let (in_step, behind) =
             join(join_all(in_step.into_iter().map(ask)), join_all(behind.into_iter().map(ask))).await;
-        // A node that is behind may have lost blocks, so it takes no word back.
+        // A lagging node may have lost blocks, so never lower its epoch.
         for (node, answer) in behind {
             let (mut health, told) = (node.health(), answer.ok().map(|told| told.current_justified.epoch));
             if let Some(epoch) = told.filter(|_| told >= health.justified) {
                 health.record_justified(epoch);
             }
         }
-        let mut poll = Poll::default();
+        let mut poll = FinalityPoll::default();
         for (node, answer) in in_step {
             match answer {
                 Ok(finality) => {
@@ -147,7 +153,7 @@ impl BeaconNodes {
                 Err(error) => {
                     let since = *node.health().finality_fails_since.get_or_insert_with(Instant::now);
                     if error == CallError::Optimistic {
-                        node.doubt();
+                        node.set_optimistic();
                     } else if since.elapsed() < self.budgets().keep_up {
                         poll.awaited = poll.awaited.saturating_add(1);
                     }
@@ -158,9 +164,10 @@ impl BeaconNodes {
         Ok(poll)
     }
 
-    /// The synced and verified nodes that are at most an epoch behind, and those further behind. The measure is a head that as many have reached as
-    /// must agree, and no later than our clock: a single node on a wrong chain, or with a block of the future, does not put the others behind.
-    fn witnesses(&self) -> Result<[Vec<Arc<Node>>; 2]> {
+    /// Splits the synced, verified beacon nodes into those at most an epoch behind and the rest. The baseline
+    /// is a head that `beacon.agreement` nodes have reached, capped by our clock, so one node on a wrong
+    /// chain or with a future block cannot put the others behind.
+    fn split_by_lag(&self) -> Result<[Vec<Arc<Node>>; 2]> {
         let with_head = |node: Arc<Node>| {
             let head = node.health().verified_head();
             head.map(|head| (head, node))
@@ -176,7 +183,7 @@ impl BeaconNodes {
         Ok([nodes, behind].map(|nodes| nodes.into_iter().map(|(_, node)| node).collect()))
     }
 
-    /// Whether only the payload of a node's head is not verified. The checkpoints do not depend on that.
+    /// Whether only the payload of the node's head is unverified, which does not affect the checkpoints.
     fn awaits_payload(&self, node: &Node) -> bool {
         let head =
             Some(node.health()).filter(|it| !it.is_optimistic()).and_then(|it| it.history.newest().copied());
@@ -185,9 +192,9 @@ impl BeaconNodes {
         })
     }
 
-    fn undecided(&self, poll: Poll, which: fn(&Finality) -> Checkpoint) -> BeaconError {
+    fn disagreement_error(&self, poll: FinalityPoll, which: fn(&Finality) -> Checkpoint) -> BeaconError {
         let (needed, counted) = (self.agreement(), poll.count(which));
-        // Where several checkpoints have enough nodes each, all must come to agree.
+        // If several checkpoints each have enough nodes, require all to agree.
         let is_split = poll.failures.is_empty() && counted.iter().any(|(_, _, voices)| *voices >= needed);
         let needed = if is_split { counted.len() } else { needed };
         let disputed =

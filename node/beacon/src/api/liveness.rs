@@ -1,7 +1,8 @@
-//! Which validators were seen at work (`POST /eth/v1/validator/liveness/{epoch}`).
+//! Which validators were seen live (`POST /eth/v1/validator/liveness/{epoch}`).
 //!
-//! Best effort at the node: it knows what it saw itself, and only of the current and the previous epoch. So every node is asked, and one
-//! that saw a validator outweighs all that did not. A node that does not answer in time is not waited for; one must.
+//! Best effort: a beacon node knows only what it saw in the current and previous epoch. So every beacon node
+//! is asked, and one sighting outweighs all that saw nothing. Slow nodes are not waited for, but one must
+//! respond.
 
 use crate::http::Request;
 use crate::http::call::Call;
@@ -26,7 +27,8 @@ struct RewardsJson {
     total_rewards: Vec<RewardJson>,
 }
 
-/// Signed numbers in quotation marks. A missed vote costs something even in an inactivity leak, where a timely one earns nothing.
+/// Rewards as signed decimal strings. A missed attestation is penalised even in an inactivity leak, where a
+/// timely one earns 0.
 #[derive(Deserialize)]
 struct RewardJson {
     validator_index: Quoted,
@@ -35,7 +37,7 @@ struct RewardJson {
 }
 
 impl BeaconNodes {
-    /// Whether a block has a timely attestation of these validators for an epoch that is too old for [`Self::liveness`].
+    /// Whether each validator has a timely attestation on chain, for an epoch too old for [`Self::liveness`].
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -58,8 +60,8 @@ impl BeaconNodes {
         Ok(answer.data.total_rewards.into_iter().map(attested).collect())
     }
 
-    /// Whether these validators were seen at work in `epoch`, by any node; in the order of their indices. A validator of which no node
-    /// said anything is missing in the answer. No validators, no call.
+    /// Whether any beacon node saw each validator live in `epoch`, ordered by index. Validators that no node
+    /// reported on are omitted. An empty list makes no request.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).

@@ -8,31 +8,31 @@ use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
 use types::{Address, Root};
 
-/// The boost factor at which a builder's block counts for what it pays.
-const PAR: u128 = 100;
+/// The boost factor that counts a builder's block at face value.
+const NEUTRAL_BOOST: u128 = 100;
 const WEI_PER_GWEI: u128 = 1_000_000_000;
 
-/// What a block says of its execution payload. Reading it hashes nothing.
+/// A block's execution payload details, read without any hashing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PayloadFacts {
-    /// The beacon block that it builds on.
+    /// Root of the parent beacon block.
     pub parent: Root,
     /// The hash of the execution block.
     pub hash: Root,
-    /// The execution block that it builds on; known from Gloas on, where a parent's payload can be left out.
+    /// The parent execution block's hash; known from Gloas on, where a parent's payload can be skipped.
     pub parent_hash: Option<Root>,
     /// The fee recipient that the block names. A self-built bid pays nothing, and need not name one.
     pub fee_recipient: Option<Address>,
-    /// Whether a builder made it; known from Gloas on.
+    /// Whether a builder built the payload (Gloas on).
     pub is_builders: Option<bool>,
-    /// What a builder's bid offers, from Gloas on.
+    /// The builder's total bid, from Gloas on.
     pub bid_wei: Option<u128>,
-    /// The part of that which is only promised.
+    /// The part of the bid merely promised.
     pub promised_wei: u128,
 }
 
 impl PayloadFacts {
-    /// Those of a block, blinded or not.
+    /// Reads a blinded or full block.
     #[must_use]
     pub fn of(block: &AnyProposedBlock) -> Self {
         match block {
@@ -41,7 +41,7 @@ impl PayloadFacts {
         }
     }
 
-    /// Those of a block that may have come with its payload, which then says who is paid.
+    /// Reads a block, taking the fee recipient from its separate payload if there is one.
     #[must_use]
     pub fn with_payload(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
         let facts = Self::of(block);
@@ -97,16 +97,16 @@ impl PayloadFacts {
     }
 }
 
-/// What a beacon node says of the block that it has built.
+/// A block's value, as reported by its beacon node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Appraisal {
+pub(crate) struct ReportedValue {
     payload_wei: Option<u128>,
     consensus_wei: Option<u128>,
-    /// Lodestar can blind a payload of its own, and says so.
+    /// Lodestar reported a local payload, even if blinded.
     is_local: bool,
 }
 
-/// The same in an answer in JSON. A value that cannot be read is unknown, and costs no block.
+/// A block's value in a JSON response. An unparsable value counts as unknown, not an error.
 #[derive(Default, serde::Deserialize)]
 #[serde(default)]
 struct AppraisalJson {
@@ -115,8 +115,8 @@ struct AppraisalJson {
     execution_payload_source: Option<String>,
 }
 
-impl Appraisal {
-    /// From the headers, and from the body of an answer in JSON where they are missing.
+impl ReportedValue {
+    /// Reads the response headers, or the JSON body where they are missing.
     pub fn of(reply: &Reply) -> Self {
         let lacks_value = reply.payload_wei.is_none() || reply.consensus_wei.is_none();
         let json = lacks_value && reply.encoding == crate::http::Encoding::Json;
@@ -131,20 +131,20 @@ impl Appraisal {
     }
 }
 
-/// A block that a beacon node has built, without its contents.
+/// A summary of a candidate block built by one beacon node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BlockOffer {
     /// The node.
     pub node: NodeName,
-    /// What the block says of its payload.
+    /// The block's payload details.
     pub facts: PayloadFacts,
     /// Whether a builder made the payload.
     pub is_builders: bool,
-    /// What the payload pays the proposer, if that is known.
+    /// What the payload pays the proposer, if known.
     pub payload_wei: Option<u128>,
-    /// The beacon chain's reward for the block, if the node said so.
+    /// The block's consensus layer reward, if reported.
     pub consensus_wei: Option<u128>,
-    /// The weight of its payload if that is a builder's, in percent.
+    /// The boost factor for a builder's payload, in percent.
     pub boost: u64,
 }
 
@@ -152,14 +152,15 @@ impl BlockOffer {
     pub(crate) fn new(
         node: NodeName,
         (block, payload): (&AnyProposedBlock, Option<&OwnPayload>),
-        said: Appraisal,
+        said: ReportedValue,
         (boost, max_execution_payment): (u64, u64),
     ) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
         let untrusted =
             facts.promised_wei.saturating_sub(u128::from(max_execution_payment).saturating_mul(WEI_PER_GWEI));
         let is_builders = facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local);
-        // Prysm says 0 for what it has not computed. A local payload without tips is worth that, but no builder offers it.
+        // Prysm reports 0 for a value it has not computed. A local payload can be worth 0, but no builder
+        // bids that.
         let payload_wei = said.payload_wei.filter(|wei| *wei > 0 || !is_builders);
         Self {
             node,
@@ -171,41 +172,43 @@ impl BlockOffer {
         }
     }
 
-    /// Whether it names another fee recipient than `wanted`. Before Gloas a builder names itself, and pays in a transaction.
-    pub(crate) fn pays_another(&self, wanted: Option<Address>) -> bool {
+    /// Whether the fee recipient differs from `wanted`. Before Gloas a builder names itself, and pays in a
+    /// transaction.
+    pub(crate) fn has_wrong_fee_recipient(&self, wanted: Option<Address>) -> bool {
         let names_proposer = !self.is_builders || self.facts.is_builders.is_some();
         names_proposer && wanted.is_some() && wanted != self.facts.fee_recipient
     }
 }
 
-/// Puts the best of blocks on equally good parents first. Of equals that is the one that is first already.
+/// Sorts blocks on equally good parents, best first. Ties keep their existing order.
 pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)], fee_recipient: Option<Address>) {
     let all = || offers.iter().map(|(offer, _)| offer);
-    // A block that leaves out its parent's payload has the fees of two slots. No block says whether it does, so the first one is believed.
+    // A block that skips its parent's payload gets two slots' fees. No block shows whether it does, so the
+    // first is the baseline.
     let first = all().next().map(|offer| offer.facts);
     let is_apart = |facts: PayloadFacts| {
         first.is_some_and(|first| first.parent == facts.parent && first.parent_hash != facts.parent_hash)
     };
-    // A node gives a builder's block only if that beats its own, which is all that is known of one without a value.
+    // If a value is unknown, prefer builders: a beacon node returns their block only if it beats its own.
     let by_origin = all().any(|offer| offer.payload_wei.is_none());
     let counts_consensus = all().all(|offer| offer.consensus_wei.is_some());
     offers.sort_by_cached_key(|(offer, _)| {
         let (choice, weight) = match offer.boost {
-            _ if !offer.is_builders => (Choice::ByValue, PAR),
-            0 => (Choice::Last, PAR),
-            boost if by_origin || boost == u64::MAX => (Choice::First, PAR),
-            boost => (Choice::ByValue, boost.into()),
+            _ if !offer.is_builders => (OriginRank::ByValue, NEUTRAL_BOOST),
+            0 => (OriginRank::Last, NEUTRAL_BOOST),
+            boost if by_origin || boost == u64::MAX => (OriginRank::First, NEUTRAL_BOOST),
+            boost => (OriginRank::ByValue, boost.into()),
         };
         let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
         let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
-        let value = payload.saturating_add(consensus.saturating_mul(PAR));
-        (is_apart(offer.facts), offer.pays_another(fee_recipient), choice, Reverse(value))
+        let value = payload.saturating_add(consensus.saturating_mul(NEUTRAL_BOOST));
+        (is_apart(offer.facts), offer.has_wrong_fee_recipient(fee_recipient), choice, Reverse(value))
     });
 }
 
-/// What a block's origin decides before values are compared.
+/// A block's rank by origin, which is compared before value.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Choice {
+enum OriginRank {
     First,
     ByValue,
     Last,

@@ -1,7 +1,8 @@
-//! The payload timeliness committee, from Gloas on: who sits in it, what a node saw of a slot's payload, and the members' votes.
+//! The payload timeliness committee (PTC), from Gloas on: its duties, data and payload attestations.
 //!
-//! Sources: beacon-APIs `getPtcDuties`, `producePayloadAttestationData`, `submitPayloadAttestationMessages`. Nodes differ in how they ask for the
-//! slot (in the query since beacon-APIs#626, in the path before) and in how they say that they saw no block (204, or 404 before).
+//! Sources: beacon-APIs `getPtcDuties`, `producePayloadAttestationData`, `submitPayloadAttestationMessages`.
+//! Beacon nodes differ in where they expect the slot (in the query since beacon-APIs#626, in the path before)
+//! and in how they report that they saw no block (204, or 404 before).
 
 use crate::api::duties::{DependentRoots, DutiesJson, SlotDutyJson, indices_request};
 use crate::ask::broadcast::Submission;
@@ -9,7 +10,7 @@ use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
-use crate::node::optimism::{Named, Vouches};
+use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
@@ -22,18 +23,18 @@ pub struct PtcDuty {
     pub public_key: PublicKeyBytes,
     /// Its index.
     pub validator_index: ValidatorIndex,
-    /// The slot whose payload it votes on.
+    /// The slot whose payload is attested.
     pub slot: Slot,
 }
 
-/// The seats of an epoch for the indices asked.
+/// An epoch's PTC duties for some validators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PtcDuties {
-    /// The block these duties depend on, as for attesters: when a head event names another, they are stale.
+    /// The block these duties depend on, as for attesters. They are stale once a head event names another.
     pub dependent_root: Root,
     /// Computed on a head that no execution client has verified.
     pub execution_optimistic: bool,
-    /// One per validator that sits in a committee of the epoch.
+    /// One per validator in a PTC of the epoch.
     pub duties: Vec<PtcDuty>,
 }
 
@@ -44,7 +45,7 @@ impl From<&PtcDuty> for ValidatorDuty {
 }
 
 impl BeaconNodes {
-    /// The seats of these validators in an epoch, at most one ahead. No validators, no call.
+    /// Fetches an epoch's PTC duties (at most one ahead). `indices` must not be empty.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -57,7 +58,8 @@ impl BeaconNodes {
             .into())
     }
 
-    /// What a node saw of the payload of this slot; `None` when no node saw a block, so that there is nothing to vote on.
+    /// Fetches a slot's payload attestation data; `None` if no beacon node saw a block, so there is nothing
+    /// to attest.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -66,9 +68,10 @@ impl BeaconNodes {
         let path = "/eth/v1/validator/payload_attestation_data";
         let asked = Request::get(format!("{path}?slot={}", slot.0)).prefer_ssz();
         let before = Request::get(format!("{path}/{}", slot.0)).prefer_ssz();
-        let read = |reply: &Reply| observation(reply, slot);
-        // This vote says that a payload came in time, not that it is valid.
-        let named = |data: &PayloadAttestationData| (Named::Head(data.beacon_block_root), Vouches::Block);
+        let read = |reply: &Reply| read_payload_data(reply, slot);
+        // This attests that the payload was timely, not that it is valid.
+        let named =
+            |data: &PayloadAttestationData| (NamedBlock::Head(data.beacon_block_root), Vouches::Block);
         match self.read_verified(call, Query::with_fallback(asked, before), read, named).await {
             Ok(data) => Ok(Some(data)),
             Err(error) if error.is_not_found() => Ok(None),
@@ -76,10 +79,11 @@ impl BeaconNodes {
         }
     }
 
-    /// Submits signed votes of one slot to every node.
+    /// Submits payload attestations to every node.
     ///
     /// # Errors
-    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at [`Submission::refused`].
+    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at
+    /// [`Submission::refused`].
     pub async fn submit_payload_attestations(
         &self,
         messages: &[PayloadAttestationMessage],
@@ -89,8 +93,9 @@ impl BeaconNodes {
     }
 }
 
-/// Reads what a node saw. That it saw no block is told like a thing that is not there, so that another node is asked.
-fn observation(reply: &Reply, slot: Slot) -> Result<PayloadAttestationData, CallError> {
+/// Parses payload attestation data. An empty body (no block seen) becomes a 404, so that another node is
+/// asked.
+fn read_payload_data(reply: &Reply, slot: Slot) -> Result<PayloadAttestationData, CallError> {
     if reply.body.is_empty() {
         return Err(CallError::not_found("the beacon node saw no block in this slot"));
     }

@@ -1,7 +1,9 @@
-//! Blocks from Gloas on: a block carries a builder's bid, and the payload follows in an envelope that its builder signs.
+//! Blocks from Gloas on: a block carries a builder's bid, and the payload follows in an envelope that its
+//! builder signs.
 //!
-//! Where the beacon node has built the payload itself, its answer has it beside the block, with the blobs: the payload is then the proposer's to
-//! publish, and any node takes it. The call has had two forms (beacon-APIs#630): a node that does not know the newer one is asked in the older one.
+//! If the beacon node built the payload locally, its response includes the payload and blobs. The proposer
+//! must then publish them, and any beacon node accepts them. The endpoint has had two forms
+//! (beacon-APIs#630); the older one is the fallback.
 
 use crate::api::blocks::BlockRequest;
 use crate::ask::broadcast::Outgoing;
@@ -22,10 +24,10 @@ use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
 use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root};
 
-/// The question in both forms.
-pub(crate) fn question(wanted: &BlockRequest) -> Result<Query> {
+/// Builds both request forms.
+pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Query> {
     let BlockRequest { slot, graffiti, boost, .. } = *wanted;
-    let reveal = wanted.reveal();
+    let reveal = wanted.randao_query();
     let config = wanted.builders.body(boost);
     let path = format!(
         "/eth/v4/validator/blocks/{}?{reveal}&graffiti={}&include_payload=true",
@@ -38,7 +40,7 @@ pub(crate) fn question(wanted: &BlockRequest) -> Result<Query> {
     Ok(Query::with_fallback(request.prefer_ssz().version(version), before.prefer_ssz()))
 }
 
-/// The answer in JSON.
+/// The JSON response.
 #[derive(Deserialize)]
 struct BlockJson<'a> {
     version: BeaconFork,
@@ -47,7 +49,7 @@ struct BlockJson<'a> {
     data: &'a RawValue,
 }
 
-/// The block, and its payload where the node has built that itself.
+/// Parses a Gloas block, and its payload if it was built locally.
 pub(crate) fn read(
     reply: &Reply,
     preset: PresetName,
@@ -97,7 +99,7 @@ fn read_as<P: Preset>(reply: &Reply) -> Result<(ProposedBlock<P>, Option<OwnPayl
         let block: BeaconBlock<_> = decode(reply, json)?;
         (GloasProposalData { block, payload_root: Root::ZERO }, None)
     };
-    // A payload that is not the bid's would be published in vain; without one the bid must be another builder's.
+    // A payload is of use only for a self-built bid, and such a bid must come with its payload.
     if data.is_self_built() != payload.is_some() {
         return Err(CallError::Malformed("the block's bid and payload are from different builders".into()));
     }
@@ -112,14 +114,14 @@ fn decode<T: Decode + for<'a> Deserialize<'a>>(reply: &Reply, json: Option<&str>
 }
 
 impl BeaconNodes {
-    /// Whether some node has the payload of this block.
+    /// Whether any beacon node has the block's payload.
     pub async fn has_payload(&self, block: Root) -> bool {
         let path = format!("/eth/v1/beacon/execution_payload_envelopes/{block}");
         self.read(Call::Payload, Request::get(path).prefer_ssz(), |_| Ok(())).await.is_ok()
     }
 
-    /// Publishes the payload of an own block with its blobs through every node. They must have the block: it goes first. The first node that
-    /// takes it ends the wait.
+    /// Publishes the payload and blobs of our block through every beacon node. Publish the block first: they
+    /// need it. Returns once one node accepts the payload.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError); no node took it.
@@ -131,7 +133,7 @@ impl BeaconNodes {
             let body = serde_json::to_vec(payload.as_ref()).ok()?;
             Some(with_blobs(Request::post(path.into(), body.into())))
         };
-        let sending = Outgoing::or_in_json(with_blobs(request), Box::new(in_json));
+        let sending = Outgoing::with_json_fallback(with_blobs(request), Box::new(in_json));
         self.submit(Call::PublishPayload, sending).await.map(|_| ())
     }
 }

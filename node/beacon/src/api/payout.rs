@@ -1,8 +1,9 @@
-//! Whether the payload of a block in the chain has paid its proposer.
+//! Checks whether an on-chain block's payload paid its proposer.
 //!
-//! A builder takes the fees itself and pays in a transaction, as a rule the last. Relays also accept a payment elsewhere in the block, and one
-//! through a contract, whose call names the recipient. Only execution would show what such a call did, or that a transfer was reverted.
-//! Read from JSON, in which the few fields are the same in every fork.
+//! A builder takes the fees itself and pays in a transaction, usually the last. Relays also accept a payment
+//! elsewhere in the block, or through a contract call that names the recipient. Only execution would show
+//! what such a call did, or that a transfer reverted. Uses JSON, where the few fields needed are the same in
+//! every fork.
 
 use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
@@ -15,32 +16,32 @@ use alloy_rlp::Header;
 use serde::Deserialize;
 use types::{Address, Root, Slot};
 
-/// So many transactions at the end of a payload may be a builder's payment through a contract.
-const LAST: usize = 8;
+/// Number of final transactions searched for a builder's payment through a contract.
+const SEARCHED_TRANSACTIONS: usize = 8;
 
-/// Whether a payload pays one of some addresses.
+/// Whether a payload pays a given address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Paid {
-    /// Nothing in it does.
+    /// No payment found.
     No,
-    /// One of its last transactions names such an address, as a payment through a contract does.
+    /// One of the last transactions names the address, as a payment through a contract does.
     Perhaps,
-    /// Its fees go there, or a transaction sends ether there.
+    /// The address gets the fees, or a transfer of ether.
     Yes,
 }
 
 /// Whom a payload pays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Payout {
-    /// Where its fees go.
+    /// Receives the fees.
     pub fee_recipient: Address,
-    /// Whether it pays who was asked about.
+    /// Whether an expected address is paid.
     pub paid: Paid,
 }
 
 impl BeaconNodes {
-    /// Whether the payload of this block, which is of `slot`, pays one of `owed_to`. From Gloas on that is its envelope's, which comes later than
-    /// the block and does not show what the protocol pays for a bid.
+    /// Checks whether the payload of `block`, in `slot`, pays one of `owed_to`. From Gloas on it reads the
+    /// envelope, which arrives after the block and does not show what the protocol pays for a bid.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError); no node gave the payload.
@@ -100,8 +101,8 @@ impl PayloadJson {
         let each = self.transactions.iter().rev().enumerate().map(|(from_end, bytes)| {
             match Transaction::read(bytes) {
                 Some(sent) if sent.has_value && is_owed(sent.to) => Paid::Yes,
-                Some(sent) if from_end < LAST && names(sent.data) => Paid::Perhaps,
-                // A type of a later fork.
+                Some(sent) if from_end < SEARCHED_TRANSACTIONS && names(sent.data) => Paid::Perhaps,
+                // Unknown (future) type.
                 None if names(bytes) => Paid::Perhaps,
                 Some(_) | None => Paid::No,
             }
@@ -110,16 +111,17 @@ impl PayloadJson {
     }
 }
 
-/// What a transaction sends, and where.
+/// The payment fields of a transaction.
 struct Transaction<'a> {
-    /// Empty if it creates a contract.
+    /// Empty for a contract creation.
     to: &'a [u8],
     has_value: bool,
     data: &'a [u8],
 }
 
 impl<'a> Transaction<'a> {
-    /// Reads at most eight fields, and copies nothing. Sources: EIP-2718, and for the types EIP-2930, EIP-1559, EIP-4844 and EIP-7702.
+    /// Decodes at most eight fields, without copying. Sources: EIP-2718, and for the types EIP-2930,
+    /// EIP-1559, EIP-4844 and EIP-7702.
     fn read(bytes: &'a [u8]) -> Option<Self> {
         let (fields_before, mut list) = match bytes.split_first()? {
             (0xc0.., _) => (3, bytes),

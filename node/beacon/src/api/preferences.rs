@@ -1,6 +1,8 @@
-//! What a proposer tells the network and its builders ahead of its slot, from Gloas on. It takes the place of builder registrations.
+//! Proposer and builder preferences, sent ahead of the slot. From Gloas on they replace builder
+//! registrations.
 //!
-//! Sources: beacon-APIs `submitProposerPreferences` (404 at a node that does not have Gloas yet), `submitBuilderPreferences`.
+//! Sources: beacon-APIs `submitProposerPreferences` (404 at a node that does not have Gloas yet),
+//! `submitBuilderPreferences`.
 
 use crate::ask::broadcast::Submission;
 use crate::http::call::Call;
@@ -11,14 +13,14 @@ use serde::{Serialize, Serializer};
 use types::beacon::gloas::preferences::{SignedBuilderRequestAuth, SignedProposerPreferences};
 use types::{BeaconFork, PublicKeyBytes};
 
-/// What one proposer asks of one builder that it deals with directly.
+/// A proposer's preferences for one builder that it uses directly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BuilderPreferences {
     /// The proposer's key.
     pub proposer_pubkey: PublicKeyBytes,
-    /// Where the builder is reached.
+    /// The builder's URL.
     pub url: String,
-    /// The proposer's signed authorisation of requests to it.
+    /// The proposer's signed authorisation of bid requests.
     pub auth: SignedBuilderRequestAuth,
     /// The most that the builder may pay in the payload instead of in its bid, in Gwei.
     #[serde(serialize_with = "quoted")]
@@ -30,11 +32,12 @@ fn quoted<S: Serializer>(number: &u64, serializer: S) -> Result<S::Ok, S::Error>
 }
 
 impl BeaconNodes {
-    /// Submits signed preferences to every node. Those that a node has already count as taken. If one node does not take them,
-    /// [`Self::uninformed`] counts up.
+    /// Submits signed preferences to every beacon node. Duplicates count as accepted. If a node does not
+    /// accept them, [`Self::uninformed`] is incremented.
     ///
     /// # Errors
-    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at [`Submission::refused`].
+    /// See [`BeaconError`](crate::BeaconError). A batch that is accepted in part is no error: look at
+    /// [`Submission::refused`].
     pub async fn submit_proposer_preferences(
         &self,
         preferences: &[SignedProposerPreferences],

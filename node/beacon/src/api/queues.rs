@@ -1,4 +1,5 @@
-//! What waits in the queues of the head state: deposits, consolidations and partial withdrawals. They can only be had whole.
+//! The head state's pending deposits, consolidations and partial withdrawals. Each queue can only be fetched
+//! whole.
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
@@ -10,38 +11,38 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use types::{PublicKeyBytes, Root, SignatureBytes};
 
-/// 280,000 deposits in JSON. The main network's queue has held a third of that.
+/// Size limit: 280,000 deposits in JSON, three times mainnet's longest queue.
 pub(super) const MAX_QUEUE_BYTES: usize = 128 * 1024 * 1024;
 
 /// A deposit that the chain has yet to apply.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct PendingDeposit {
-    /// For whom.
+    /// Its key.
     pub pubkey: PublicKeyBytes,
-    /// They count only in a key's first valid deposit.
+    /// Only a key's first valid deposit sets these.
     pub withdrawal_credentials: Root,
     /// In gwei.
     #[serde(deserialize_with = "number")]
     pub amount: u64,
-    /// Nobody has checked it yet.
+    /// Not verified yet.
     pub signature: Option<SignatureBytes>,
 }
 
-/// A validator whose stake will go to another.
+/// A queued consolidation of two validators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub struct PendingConsolidation {
-    /// The one that gives.
+    /// Source validator.
     #[serde(deserialize_with = "number")]
     pub source_index: u64,
-    /// The one that gets.
+    /// Target validator.
     #[serde(deserialize_with = "number")]
     pub target_index: u64,
 }
 
-/// A partial withdrawal that was asked for.
+/// A queued partial withdrawal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub struct PendingWithdrawal {
-    /// From whom.
+    /// Validator.
     #[serde(deserialize_with = "number")]
     pub validator_index: u64,
     /// In gwei.
@@ -54,7 +55,7 @@ fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
 }
 
 impl BeaconNodes {
-    /// The deposits that wait, first to last.
+    /// Fetches the deposit queue, in order.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -62,14 +63,14 @@ impl BeaconNodes {
         let call = Call::Stakes;
         let reply =
             self.read(call, request("pending_deposits").prefer_ssz(), |reply| Ok(reply.clone())).await?;
-        // Tens of megabytes are not parsed on a thread that duties wait for.
+        // Parse tens of megabytes off the threads that duties depend on.
         let read = tokio::task::spawn_blocking(move || read_deposits(&reply).ok()).await;
         read.ok()
             .flatten()
             .ok_or(BeaconError::Unsendable { call, why: "the response is not a list of deposits" })
     }
 
-    /// The consolidations that wait.
+    /// The queue of consolidations.
     ///
     /// # Errors
     /// See [`BeaconError`].
@@ -77,7 +78,7 @@ impl BeaconNodes {
         self.read(Call::Stakes, request("pending_consolidations"), read_list).await
     }
 
-    /// The partial withdrawals that wait.
+    /// The queue of partial withdrawals.
     ///
     /// # Errors
     /// See [`BeaconError`].

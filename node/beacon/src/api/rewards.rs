@@ -1,7 +1,8 @@
-//! What validators earned: `/eth/v1/beacon/rewards`, and the headers that say on which branch.
+//! Validator rewards (`/eth/v1/beacon/rewards`), and the headers that identify their branch.
 //!
-//! The answers about one epoch fit together only if they are of one branch, and a node that is behind takes the votes that it has not seen for
-//! missed. So there is no failover here: a [`RewardSource`] is one node, and who asks several sees to it that they are on one branch.
+//! Responses about one epoch are consistent only within one branch, and a lagging beacon node counts unseen
+//! attestations as missed. So there is no failover here: a [`RewardSource`] is one beacon node, and a caller
+//! that uses several must check that they are on one branch.
 
 mod bodies;
 pub(crate) mod payment;
@@ -24,19 +25,19 @@ use tokio::time::Instant;
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
 const CALL: Call = Call::Earnings;
-/// More than one duty can earn or cost: 4,398 ETH. Below it, no sum over all validators of an epoch overflows.
+/// Limit on one duty's reward or penalty: 4,398 ETH. An epoch's sum over all validators then cannot overflow.
 const MAX_GWEI: u64 = 1 << 42;
 
 /// The rewards for one attestation in gwei; a penalty is negative.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 pub struct VoteRewards {
-    /// For the source.
+    /// Source reward.
     #[serde(deserialize_with = "gwei")]
     pub source: i64,
-    /// For the target.
+    /// Target reward.
     #[serde(deserialize_with = "gwei")]
     pub target: i64,
-    /// For the head.
+    /// Head reward.
     #[serde(deserialize_with = "gwei")]
     pub head: i64,
     /// The inactivity penalty.
@@ -45,7 +46,7 @@ pub struct VoteRewards {
 }
 
 impl VoteRewards {
-    /// All four together.
+    /// Sum of all four.
     #[must_use]
     pub const fn total(self) -> i64 {
         self.source.saturating_add(self.target).saturating_add(self.head).saturating_add(self.inactivity)
@@ -55,9 +56,10 @@ impl VoteRewards {
 /// The attestation rewards of one epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AttestationRewards {
-    /// What a perfect attestation earned, by effective balance in gwei. Prysm and Teku leave out those above 32 ETH.
+    /// Rewards of a perfect attestation, by effective balance in gwei. Prysm and Teku omit balances above 32
+    /// ETH.
     pub ideal: BTreeMap<u64, VoteRewards>,
-    /// What the validators earned, without those of which the node told two different things.
+    /// Actual rewards by validator, omitting validators reported with conflicting values.
     pub earned: BTreeMap<ValidatorIndex, VoteRewards>,
 }
 
@@ -68,15 +70,16 @@ pub struct BlockHeader {
     pub root: Root,
     /// Its slot.
     pub slot: Slot,
-    /// The block before it.
+    /// Parent block root.
     pub parent: Root,
-    /// Who proposed it.
+    /// The proposer.
     pub proposer: ValidatorIndex,
-    /// The root of the state after it; zero if that is not to be used.
+    /// The post-state root; zero if it must not be used.
     pub state: Root,
 }
 
-/// One beacon node, to be asked for rewards. No failure here counts against the node: duties do not need these answers.
+/// One beacon node to query for rewards. Failures here do not count against its health, since no duty needs
+/// rewards.
 #[derive(Debug, Clone)]
 pub struct RewardSource {
     nodes: BeaconNodes,
@@ -85,7 +88,8 @@ pub struct RewardSource {
 }
 
 impl BeaconNodes {
-    /// The nodes that are synced and not optimistic, the one that duties prefer last: a question for rewards can keep a node busy for seconds.
+    /// Lists the synced, non-optimistic beacon nodes, with the one that duties prefer last: a rewards query
+    /// can take a node seconds.
     ///
     /// # Errors
     /// There is none.
@@ -101,13 +105,13 @@ impl BeaconNodes {
 }
 
 impl RewardSource {
-    /// Whether duties had enough better nodes when it was chosen.
+    /// Whether duties had enough better beacon nodes at the time.
     #[must_use]
     pub const fn is_spare(&self) -> bool {
         self.is_spare
     }
 
-    /// Nodes that must be on one branch for it to count (`beacon.agreement`).
+    /// Number of beacon nodes that must share a branch (`beacon.agreement`).
     #[must_use]
     pub fn agreement(&self) -> usize {
         self.nodes.agreement()
@@ -119,12 +123,13 @@ impl RewardSource {
         &self.node.name
     }
 
-    /// The header of `head`, of a slot on the node's branch, or of a root; `None` if the node has no such block.
+    /// Fetches the header of `block`: `head`, a slot or a root. `None` if the beacon node has no such block.
     ///
     /// # Errors
     /// See [`CallError`].
     pub async fn header(&self, block: String) -> Result<Option<BlockHeader>, CallError> {
-        match self.ask_briefly::<HeaderJson>(Request::get(format!("/eth/v1/beacon/headers/{block}"))).await {
+        match self.ask_stateless::<HeaderJson>(Request::get(format!("/eth/v1/beacon/headers/{block}"))).await
+        {
             Ok(HeaderJson { root, header: SignedJson { message } }) => Ok(Some(BlockHeader {
                 root,
                 slot: Slot(message.slot.0),
@@ -137,7 +142,8 @@ impl RewardSource {
         }
     }
 
-    /// What these validators' attestations of an epoch earned; known when the epoch after it has ended. No validators, no call.
+    /// Fetches an epoch's attestation rewards, known once the next epoch has ended. An empty list makes no
+    /// request.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -148,7 +154,7 @@ impl RewardSource {
     ) -> Result<AttestationRewards, CallError> {
         let path = format!("/eth/v1/beacon/rewards/attestations/{epoch}");
         let parts: Vec<AttestationsJson> =
-            self.in_parts(validators, usize::MAX, |some| post(path.clone(), some)).await?;
+            self.ask_in_batches(validators, usize::MAX, |some| post(path.clone(), some)).await?;
         let (mut rewards, mut ambiguous) = (AttestationRewards::default(), BTreeSet::new());
         for part in parts {
             let ideal = part.ideal_rewards.into_iter().flatten();
@@ -165,8 +171,8 @@ impl RewardSource {
         Ok(rewards)
     }
 
-    /// What a block paid to these members of the sync committee, or took from them, in gwei. No members means all, for which Prysm compares every
-    /// validator of the chain with every seat.
+    /// Fetches a block's sync committee rewards and penalties, in gwei. Empty `members` means all, for which
+    /// Prysm compares every validator of the chain with every seat.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -179,11 +185,11 @@ impl RewardSource {
         let parts: Vec<Vec<MemberJson>> = if members.is_empty() {
             vec![self.ask(post(path, &[])?).await?]
         } else {
-            self.in_parts(members, usize::MAX, |some| post(path.clone(), some)).await?
+            self.ask_in_batches(members, usize::MAX, |some| post(path.clone(), some)).await?
         };
         let mut paid = BTreeMap::new();
         for part in parts {
-            // Nimbus has a row for each seat. A node that ignores the list has all members in each part.
+            // Nimbus returns a row per seat. A node that ignores the list returns all members each time.
             let mut sums = BTreeMap::<_, i64>::new();
             for one in part {
                 let sum = sums.entry(ValidatorIndex(one.validator_index.0)).or_default();
@@ -197,7 +203,7 @@ impl RewardSource {
         Ok(paid)
     }
 
-    /// What the beacon chain paid for a block, in gwei.
+    /// Fetches a block's consensus reward, in gwei.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -210,7 +216,7 @@ impl RewardSource {
         Ok(answer.total)
     }
 
-    /// Who was to propose in each slot of an epoch. Not every client tells that of the past.
+    /// Fetches an epoch's proposers by slot. Not every client serves past epochs.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -220,9 +226,9 @@ impl RewardSource {
         Ok(duties.into_iter().map(|one| (Slot(one.slot.0), ValidatorIndex(one.validator_index.0))).collect())
     }
 
-    /// The answers about so many validators at a time, or fewer if the node finds the list too long. No validators, no call: an empty list would ask
-    /// for every validator of the chain.
-    async fn in_parts<T: DeserializeOwned>(
+    /// Requests `at_once` validators at a time, or fewer if the beacon node rejects that many. An empty list
+    /// makes no request, since it would mean every validator of the chain.
+    async fn ask_in_batches<T: DeserializeOwned>(
         &self,
         mut validators: &[ValidatorIndex],
         mut at_once: usize,
@@ -250,8 +256,8 @@ impl RewardSource {
         self.ask_within(self.nodes.budget(CALL).total, request).await
     }
 
-    /// For what needs no state.
-    async fn ask_briefly<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
+    /// For stateless requests.
+    async fn ask_stateless<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
         self.ask_within(self.nodes.budgets().common.total, request).await
     }
 

@@ -1,4 +1,4 @@
-//! What is submitted: signed objects, and announcements of the duties to come.
+//! Submits attestations, sync committee messages and subnet subscriptions.
 
 use serde::Serialize;
 
@@ -29,7 +29,7 @@ impl Attestations<'_> {
         }
     }
 
-    /// Whether the form is the fork's.
+    /// Whether the format fits.
     fn fits(&self, fork: BeaconFork) -> bool {
         match self {
             Self::Single(_) => fork.has_electra_attestations(),
@@ -46,7 +46,7 @@ impl Attestations<'_> {
     }
 }
 
-/// Announces that a validator attests in a slot, so that the node is on the right subnet in time.
+/// Announces a validator's attestation slot, so the beacon node joins the right subnet in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CommitteeSubscription {
     /// The validator.
@@ -57,7 +57,7 @@ pub struct CommitteeSubscription {
     pub committees_at_slot: u64,
     /// The slot.
     pub slot: Slot,
-    /// Whether the node should collect votes for an aggregate.
+    /// Whether the beacon node should aggregate attestations.
     pub is_aggregator: bool,
 }
 
@@ -82,14 +82,14 @@ impl From<&CommitteeSubscription> for CommitteeSubscriptionJson {
     }
 }
 
-/// Announces that a validator sits in the sync committee.
+/// One validator's sync committee subnet subscription.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyncSubscription {
     /// The validator.
     pub validator_index: ValidatorIndex,
     /// Its seats.
     pub seats: Vec<u64>,
-    /// First epoch in which it no longer does.
+    /// First epoch after the subscription.
     pub until_epoch: Epoch,
 }
 
@@ -143,13 +143,13 @@ impl BeaconNodes {
             .await
     }
 
-    /// Announces attestations to come to every node. No subscriptions, no call.
+    /// Sends attestation subnet subscriptions, if any, to every beacon node.
     ///
     /// # Errors
-    /// See [`BeaconError`]. A list that is taken in part is no error, and is told in the log.
+    /// See [`BeaconError`]. A partly accepted list is not an error, but is logged.
     pub async fn subscribe_committees(&self, items: &[CommitteeSubscription]) -> Result<()> {
         let items: Vec<CommitteeSubscriptionJson> = items.iter().map(Into::into).collect();
-        self.announce(
+        self.submit_subscriptions(
             Call::CommitteeSubscriptions,
             "/eth/v1/validator/beacon_committee_subscriptions",
             &items,
@@ -157,16 +157,21 @@ impl BeaconNodes {
         .await
     }
 
-    /// Announces sync committee seats to every node. No subscriptions, no call.
+    /// Sends sync committee subnet subscriptions, if any, to every beacon node.
     ///
     /// # Errors
     /// As [`Self::subscribe_committees`].
     pub async fn subscribe_sync_committees(&self, items: &[SyncSubscription]) -> Result<()> {
         let items: Vec<SyncSubscriptionJson> = items.iter().map(Into::into).collect();
-        self.announce(Call::SyncSubscriptions, "/eth/v1/validator/sync_committee_subscriptions", &items).await
+        self.submit_subscriptions(
+            Call::SyncSubscriptions,
+            "/eth/v1/validator/sync_committee_subscriptions",
+            &items,
+        )
+        .await
     }
 
-    async fn announce<T: Serialize>(&self, call: Call, path: &str, items: &[T]) -> Result<()> {
+    async fn submit_subscriptions<T: Serialize>(&self, call: Call, path: &str, items: &[T]) -> Result<()> {
         if !items.is_empty() {
             warn_of_refused(call, &self.submit_batch(call, path, None, items).await?.refused);
         }
@@ -174,7 +179,7 @@ impl BeaconNodes {
     }
 }
 
-/// For announcements, of whose items no duty keeps a record.
+/// Logs rejected items that no duty keeps a record of.
 pub(crate) fn warn_of_refused(call: Call, refused: &[ItemFailure]) {
     if let Some(first) = refused.first() {
         tracing::warn!(%call, count = refused.len(), reason = first.message, "the beacon nodes rejected part of a batch");

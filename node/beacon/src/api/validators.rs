@@ -1,4 +1,4 @@
-//! What the beacon chain knows about a validator, and in which duties that lets it take part.
+//! Validator statuses and balances, and the duties that each status allows.
 
 use crate::http::Request;
 use crate::http::call::Call;
@@ -23,21 +23,21 @@ pub enum ValidatorStatus {
     PendingInitialized,
     /// Waiting for activation.
     PendingQueued,
-    /// Working.
+    /// Active.
     ActiveOngoing,
-    /// Working until its exit epoch.
+    /// Active until its exit epoch.
     ActiveExiting,
-    /// Slashed and on its way out.
+    /// Slashed and exiting.
     ActiveSlashed,
     /// Out.
     ExitedUnslashed,
-    /// Out, after a slashing.
+    /// Exited, and slashed.
     ExitedSlashed,
-    /// Out long enough to be withdrawn.
+    /// Exited and withdrawable.
     WithdrawalPossible,
     /// Withdrawn.
     WithdrawalDone,
-    /// A word this node does not know: takes part in nothing.
+    /// An unknown status; the validator gets no duties.
     Unrecognised,
 }
 
@@ -74,9 +74,9 @@ pub struct Validator {
     pub index: ValidatorIndex,
     /// Its status.
     pub status: ValidatorStatus,
-    /// First epoch of its work; the far future when not scheduled.
+    /// First active epoch; the far future if not scheduled.
     pub activation_epoch: Epoch,
-    /// First epoch without work; the far future when not scheduled.
+    /// First inactive epoch; the far future if not scheduled.
     pub exit_epoch: Epoch,
 }
 
@@ -97,8 +97,9 @@ impl Validator {
         }
     }
 
-    /// Whether it may still sit in a sync committee in `epoch`: it attests, or it left no longer ago than in the previous sync
-    /// committee period of `epochs_per_period` epochs (`ssv protocol/v2/types/ssvshare.go`, `IsParticipating`).
+    /// Whether the validator may be in a sync committee in `epoch`: it attests, or it exited in this or the
+    /// previous sync committee period of `epochs_per_period` epochs (`ssv protocol/v2/types/ssvshare.go`,
+    /// `IsParticipating`).
     #[must_use]
     pub fn syncs_in(&self, epoch: Epoch, epochs_per_period: u64) -> bool {
         let left = match self.status {
@@ -122,19 +123,19 @@ impl Validator {
 /// A validator with its stake, in gwei.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Balance {
-    /// Whose it is.
+    /// The record.
     pub validator: Validator,
-    /// Where it is withdrawn to.
+    /// Withdrawal credentials.
     pub withdrawal_credentials: Root,
-    /// What counts for rewards.
+    /// Effective balance.
     pub effective: u64,
-    /// What it holds.
+    /// Full balance.
     pub actual: u64,
 }
 
 impl BeaconNodes {
-    /// What is known of these keys at the head; a key the chain does not know is missing in the answer. Asked in batches of
-    /// 512, or in smaller ones and by GET where a node refuses that; the order of the answer is the nodes'.
+    /// Fetches validators at the head, omitting keys that the chain does not know. Uses batches of 512, or
+    /// smaller ones and GET if a beacon node refuses that. Results are in the order that the nodes return.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError); a batch that fails fails the call.
@@ -147,7 +148,7 @@ impl BeaconNodes {
             .collect())
     }
 
-    /// The same with their stakes, by keys or by indices.
+    /// Fetches validator balances, by key or by index.
     ///
     /// # Errors
     /// As [`Self::validators`].
@@ -169,7 +170,7 @@ impl BeaconNodes {
         Ok(found)
     }
 
-    /// Asks one node, in whichever form it takes.
+    /// Queries one node, adapting the request.
     pub(super) async fn look_up<T: DeserializeOwned>(
         &self,
         node: &Node,
@@ -190,7 +191,7 @@ impl BeaconNodes {
                 }
                 Err(error) => {
                     let Some(next) = form.after(part.len(), &error) else {
-                        // What worked once may have been changed: the next question tries every form.
+                        // The node may have changed, so the next lookup tries every form again.
                         node.health().lookup = Lookup::default();
                         return Err(error);
                     };
@@ -210,7 +211,7 @@ fn request(form: Lookup, keys: &[impl ToString]) -> Request {
     }
 }
 
-/// `data` of the answer.
+/// One response item.
 #[derive(Deserialize)]
 struct ValidatorJson {
     index: Quoted,
@@ -225,7 +226,7 @@ struct ValidatorInnerJson {
     exit_epoch: Quoted,
 }
 
-/// Apart from [`ValidatorJson`], so that no duty depends on these fields.
+/// Separate from [`ValidatorJson`], so no duty depends on these fields.
 #[derive(Deserialize)]
 struct BalanceJson {
     index: Quoted,

@@ -1,4 +1,5 @@
-//! Questions about slashings that no single beacon node is believed in: every node is asked, and equal answers are counted.
+//! Slashing queries that trust no single beacon node: every node is asked, and matching responses are
+//! counted.
 
 use crate::http::call::Call;
 use crate::http::error::CallError;
@@ -14,28 +15,31 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use types::{Epoch, PresetName, PublicKeyBytes, ValidatorIndex};
 
-/// A failure of this call is not held against a node.
+/// Failures of this call do not lower a node's score.
 const CALL: Call = Call::Stakes;
 
-/// What some nodes say of a validator: it is slashed.
+/// A validator that beacon nodes report as slashed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SaidSlashed {
     /// Its key.
     pub public_key: PublicKeyBytes,
-    /// The epoch of the slashing, as its withdrawal tells. Behind a very long exit queue this is too late, never too early.
+    /// The slashing epoch, derived from the withdrawable epoch. With a very long exit queue it is too late,
+    /// never early.
     pub epoch: Epoch,
-    /// How many nodes say just that.
+    /// Nodes reporting exactly this.
     pub witnesses: usize,
 }
 
 impl BeaconNodes {
-    /// How many nodes make an agreement: two, or `beacon.agreement` if that is more; one where only one is configured.
+    /// Number of beacon nodes that must agree: two, or `beacon.agreement` if higher; one if only one is
+    /// configured.
     #[must_use]
     pub fn witnesses_needed(&self) -> usize {
         self.agreement().max(2).min(self.all().len())
     }
 
-    /// The keys of those of these validators that exist, as soon as [`Self::witnesses_needed`] nodes have given the same; `None` if they never do.
+    /// Returns the public keys of the validators that exist, once [`Self::witnesses_needed`] beacon nodes
+    /// agree on them; `None` if they never do.
     pub async fn agreed_keys(
         &self,
         indices: &BTreeSet<ValidatorIndex>,
@@ -60,21 +64,23 @@ impl BeaconNodes {
         None
     }
 
-    /// Which of these validators the nodes call slashed; `None` if none answers. One of whose epoch they differ is in it twice.
+    /// Returns the validators reported as slashed, once per reported epoch; `None` if no beacon node
+    /// responds.
     ///
-    /// After `patience`, slow nodes are waited for only while too few have answered, or too few agree on a slashing.
+    /// After `max_wait`, slow nodes are waited for only while too few have responded, or too few agree on a
+    /// slashing.
     pub async fn said_slashed(
         &self,
         keys: &[PublicKeyBytes],
-        patience: Duration,
+        max_wait: Duration,
     ) -> Option<Vec<SaidSlashed>> {
         let (nodes, preset) = (self.usable(CALL).ok()?, self.preset(CALL).ok()?);
-        // `EPOCHS_PER_SLASHINGS_VECTOR`: so long after a slashing the stake stays locked.
+        // `EPOCHS_PER_SLASHINGS_VECTOR`: how long a slashed validator's stake is locked.
         let locked = match preset {
             PresetName::Mainnet => 8_192,
             PresetName::Minimal => 64,
         };
-        let (mut asking, end) = (FuturesUnordered::new(), Instant::now() + patience);
+        let (mut asking, end) = (FuturesUnordered::new(), Instant::now() + max_wait);
         for node in &nodes {
             asking.push(self.records(node, keys));
         }
@@ -86,7 +92,7 @@ impl BeaconNodes {
             let Ok(records) = answer else { continue };
             answers += 1;
             let slashed = records.into_iter().map(|one| one.validator).filter(|one| one.slashed);
-            // A node that names a validator twice is one witness still.
+            // A node that lists a validator twice still counts once.
             let said: BTreeMap<_, _> = slashed
                 .map(|one| (one.pubkey, Epoch(one.withdrawable_epoch.0.saturating_sub(locked))))
                 .collect();

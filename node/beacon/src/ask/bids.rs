@@ -1,11 +1,12 @@
-//! Which builder a block was produced with: the node that publishes the block has to be told.
+//! Remembers each produced block's builder, which the publishing beacon node must be told.
 
 use common::sync::Mutex;
 use reqwest::header::HeaderValue;
 use std::collections::VecDeque;
 use types::Root;
 
-/// The builders of blocks that were produced under a bid of theirs, the oldest leaves first: of the nodes' answers for a few slots.
+/// Builder URLs by block root, for the blocks produced with a builder's bid in the last few slots. The oldest
+/// is evicted first.
 #[derive(Debug, Default)]
 pub(crate) struct Bids(Mutex<VecDeque<(Root, HeaderValue)>>);
 
@@ -20,7 +21,7 @@ impl Bids {
         bids.push_back((block, builder));
     }
 
-    /// What a node said of the builder when it produced this block, to be said again when the block is submitted.
+    /// Returns the builder URL reported when the block was produced, to be sent along when it is published.
     pub fn builder_of(&self, block: Root) -> Option<HeaderValue> {
         let bids = self.0.lock();
         bids.iter().find(|(known, _)| *known == block).map(|(_, builder)| builder.clone())

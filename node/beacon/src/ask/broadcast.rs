@@ -1,9 +1,9 @@
-//! Submissions: to every node at once, the first that accepts everything wins.
+//! Sends a submission to all beacon nodes at once; the first to accept all of it wins.
 //!
-//! Each node is served by a task of its own, so that the others still get their copy after the first has accepted; none lives
-//! longer than the call's budget. A connection that breaks, or a gateway's failure, is tried again within the budget (signed objects may be sent twice:
-//! a node that has one answers 200 or says so). When no node accepts the whole batch, an item counts as refused only if every
-//! node that looked at the items refused it.
+//! Each node has its own task, so the others still get the submission after the first has accepted; none
+//! outlives the call's budget. A broken connection or a gateway error is retried within the budget (resending
+//! is safe: a node returns 200 or reports the duplicate). If no node accepts the whole batch, an item counts
+//! as refused only if every node that looked at the items refused it.
 
 use crate::ask::parts::Batch;
 use crate::http::Request;
@@ -15,28 +15,28 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
-/// Further attempts after a gateway's failure.
-const HICCUPS: u32 = 2;
-/// The pause between attempts doubles so many times.
+/// Maximum retries after a gateway error.
+const MAX_GATEWAY_RETRIES: u32 = 2;
+/// Maximum number of times the retry delay doubles.
 const DOUBLINGS: u32 = 3;
 
-/// What became of a batch.
+/// The result of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use = "a batch can be accepted in part"]
 pub struct Submission {
-    /// The node whose answer this is.
+    /// The responding beacon node.
     pub node: NodeName,
     /// The items that no node accepted; empty when one node accepted all.
     pub refused: Vec<ItemFailure>,
 }
 
-/// Makes the same request in JSON, for a node that does not take SSZ; `None` if that cannot be done.
-pub(crate) type InJson = Box<dyn Fn() -> Option<Request> + Send + Sync>;
+/// Re-encodes a request as JSON, for a beacon node that rejects SSZ; `None` if that fails.
+pub(crate) type JsonFallback = Box<dyn Fn() -> Option<Request> + Send + Sync>;
 
-/// What is sent.
+/// Data to send.
 pub(crate) enum Outgoing {
-    /// A request, and what to send instead to a node that does not take its encoding.
-    One(Request, Option<InJson>),
+    /// A request, with an optional JSON fallback in case a node rejects its encoding.
+    One(Request, Option<JsonFallback>),
     /// Items that can be sent in parts.
     Many(Batch),
 }
@@ -54,7 +54,7 @@ impl From<Batch> for Outgoing {
 }
 
 impl Outgoing {
-    pub fn or_in_json(request: Request, in_json: InJson) -> Self {
+    pub fn with_json_fallback(request: Request, in_json: JsonFallback) -> Self {
         Self::One(request, Some(in_json))
     }
 
@@ -67,7 +67,7 @@ impl Outgoing {
     ) -> Result<(), CallError> {
         let send = |request: Request| async move { submit(node, call, &request, budget, deadline).await };
         match self {
-            Self::Many(batch) => batch.offer(call, send).await,
+            Self::Many(batch) => batch.send_all(call, send).await,
             Self::One(request, in_json) => match send(request.clone()).await {
                 Err(error) if error.is_unsupported_encoding() => {
                     let another = in_json.as_ref().and_then(|encode| encode());
@@ -80,7 +80,7 @@ impl Outgoing {
 }
 
 /// Sends `request` to all `nodes`.
-pub(crate) async fn to_all(
+pub(crate) async fn submit_to_all(
     supervision: &Arc<Supervision>,
     nodes: Vec<Arc<Node>>,
     call: Call,
@@ -92,7 +92,7 @@ pub(crate) async fn to_all(
     let request = Arc::new(request);
     let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1));
     let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
-    let round = supervision.remembered().round;
+    let round = supervision.stored_recipients().round;
     for node in nodes {
         // One attempt is enough for a node that is known to be down, unless all are.
         let is_spared = is_any_there && node.health().is_lost();
@@ -106,9 +106,9 @@ pub(crate) async fn to_all(
                 sending.await
             };
             if call.is_for_every_node() {
-                supervision.note_told(&node, call, round, &outcome);
+                supervision.record_preparation_result(&node, call, round, &outcome);
             }
-            // The caller is gone when another node was faster: nobody is left to tell.
+            // The receiver is gone if another node was faster, which is fine.
             let _ = tell.try_send((node, outcome));
         });
     }
@@ -121,11 +121,12 @@ pub(crate) async fn to_all(
         }
     }
     if call == Call::RegisterValidators && attempts.iter().any(|(_, error)| error.takes_no_registrations()) {
-        // The failure of a node that is down or catches up says nothing about relays, unless it is known to have one.
+        // An error from a node that is down or syncing says nothing about relays, unless it is known to have
+        // one.
         attempts.retain(|(node, error)| {
             let health = node.health();
             let is_at_work = health.verified_head().is_some() && !error.is_transport();
-            error.takes_no_registrations() || is_at_work || health.relay.is_there()
+            error.takes_no_registrations() || is_at_work || health.relay.was_present()
         });
     }
     let attempts: Vec<_> = attempts.into_iter().map(|(node, error)| (node.name.clone(), error)).collect();
@@ -152,8 +153,9 @@ async fn submit(
             }
             Err(error) => error,
         };
-        // A relay that fails is given more time, by the caller.
-        let is_hiccup = error.is_hiccup() && failures < HICCUPS && call != Call::RegisterValidators;
+        // The caller retries relay failures, after a delay.
+        let is_hiccup =
+            error.is_gateway_error() && failures < MAX_GATEWAY_RETRIES && call != Call::RegisterValidators;
         let pause = budget.patience.saturating_mul(2_u32.saturating_pow(failures.min(DOUBLINGS)));
         if !(error.is_transport() || is_hiccup) || Instant::now() + pause >= deadline {
             return Err(error);
@@ -163,7 +165,8 @@ async fn submit(
     }
 }
 
-/// The items that every node with an item list refused, with the reasons of the first; `None` when no node gave a list.
+/// Returns the items refused by every node that listed failures, with the first node's reasons; `None`
+/// without a list.
 fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<ItemFailure>)> {
     let mut lists = attempts.iter().filter_map(|(node, error)| match error {
         CallError::Status { failures, .. } if !failures.is_empty() => Some((node, failures)),

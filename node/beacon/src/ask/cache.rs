@@ -1,8 +1,8 @@
-//! One answer for all who ask for the attestation data of a slot.
+//! Caches attestation data, so a slot's callers share a fetch.
 //!
-//! The first caller starts the fetch and every caller of the same slot and index shares it, so that all committees of this
-//! operator vote for the same head. A failure is shared by those who wait for it and then forgotten: a later call asks again.
-//! The newest [`KEPT`] questions are remembered (one a slot from Electra on, up to 64 before).
+//! The first caller starts the fetch, and all callers with the same slot and index share it, so all of this
+//! operator's committees attest to the same head. A failure reaches the callers waiting for it, but is not
+//! cached. The newest [`KEPT`] fetches are cached (one per slot from Electra on, up to 64 before).
 
 use crate::http::error::{BeaconError, NodeName};
 use common::sync::Mutex;
@@ -11,38 +11,34 @@ use std::collections::VecDeque;
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Slot};
 
-/// Questions remembered.
+/// Cache capacity.
 const KEPT: usize = 128;
 
-/// What to vote for, and whose view it is.
+/// Attestation data and its beacon node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DataAnswer {
     /// The data.
     pub data: AttestationData,
-    /// The node that gave it.
+    /// Source beacon node.
     pub node: NodeName,
 }
 
-pub(crate) type Question = (Slot, CommitteeIndex);
+pub(crate) type CacheKey = (Slot, CommitteeIndex);
 type Fetch = Shared<BoxFuture<'static, Result<DataAnswer, BeaconError>>>;
 
-/// The fetches of the last slots.
+/// Recent slots' shared fetches.
 #[derive(Default)]
 pub(crate) struct DataCache {
-    fetches: Mutex<VecDeque<(Question, Fetch)>>,
+    fetches: Mutex<VecDeque<(CacheKey, Fetch)>>,
 }
 
 impl DataCache {
-    /// The answer to `question`, fetched with `fetch` unless that has been begun already.
-    pub async fn get<F>(
-        &self,
-        question: Question,
-        fetch: impl FnOnce() -> F,
-    ) -> Result<DataAnswer, BeaconError>
+    /// Returns the shared result for `key`, calling `fetch` only if none was started.
+    pub async fn get<F>(&self, key: CacheKey, fetch: impl FnOnce() -> F) -> Result<DataAnswer, BeaconError>
     where
         F: Future<Output = Result<DataAnswer, BeaconError>> + Send + 'static,
     {
-        let shared = self.find_or_insert(question, || fetch().boxed().shared());
+        let shared = self.find_or_insert(key, || fetch().boxed().shared());
         let answer = shared.clone().await;
         if answer.is_err() {
             self.forget(&shared);
@@ -50,16 +46,16 @@ impl DataCache {
         answer
     }
 
-    fn find_or_insert(&self, question: Question, make: impl FnOnce() -> Fetch) -> Fetch {
+    fn find_or_insert(&self, key: CacheKey, make: impl FnOnce() -> Fetch) -> Fetch {
         let mut fetches = self.fetches.lock();
-        if let Some((_, fetch)) = fetches.iter().find(|(known, _)| *known == question) {
+        if let Some((_, fetch)) = fetches.iter().find(|(known, _)| *known == key) {
             return fetch.clone();
         }
         if fetches.len() >= KEPT {
             fetches.pop_front();
         }
         let fetch = make();
-        fetches.push_back((question, fetch.clone()));
+        fetches.push_back((key, fetch.clone()));
         fetch
     }
 
@@ -89,7 +85,7 @@ mod tests {
     async fn callers_of_one_slot_share_one_fetch_and_a_failure_is_forgotten() {
         let cache = DataCache::default();
         let fetches = AtomicU64::new(0);
-        let question = (Slot(1), CommitteeIndex(0));
+        let key = (Slot(1), CommitteeIndex(0));
         let ask = |outcome: Result<DataAnswer, BeaconError>| {
             fetches.fetch_add(1, Ordering::Relaxed);
             async move {
@@ -99,13 +95,13 @@ mod tests {
         };
         let failure = BeaconError::Unsendable { call: Call::AttestationData, why: "test" };
         let (a, b) = tokio::join!(
-            cache.get(question, || ask(Err(failure.clone()))),
-            cache.get(question, || ask(Err(failure.clone())))
+            cache.get(key, || ask(Err(failure.clone()))),
+            cache.get(key, || ask(Err(failure.clone())))
         );
         assert_eq!((a.unwrap_err(), b.unwrap_err()), (failure.clone(), failure.clone()));
         assert_eq!(fetches.load(Ordering::Relaxed), 1);
-        assert_eq!(cache.get(question, || ask(Ok(answer()))).await.unwrap(), answer());
-        assert_eq!(cache.get(question, || ask(Err(failure))).await.unwrap(), answer());
+        assert_eq!(cache.get(key, || ask(Ok(answer()))).await.unwrap(), answer());
+        assert_eq!(cache.get(key, || ask(Err(failure))).await.unwrap(), answer());
         assert_eq!(fetches.load(Ordering::Relaxed), 2);
     }
 }

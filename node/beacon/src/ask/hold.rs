@@ -1,8 +1,9 @@
-//! When each node is asked for attestation data, after one of them has told of the slot's block.
+//! Delays attestation data requests to beacon nodes that lack the slot's block, once another has it.
 //!
-//! The question has an effect: Prysm up to 7.1.6 keeps its first answer of a slot for every caller, also when the block comes a moment later.
-//! So a node that lacks the block is asked only when it has told of it, or when the vote cannot do without it any longer. The first block of an
-//! epoch is the target: a node that lacks it is not asked at all, unless enough nodes lack it to agree among themselves.
+//! Asking has a side effect: Prysm up to 7.1.6 caches its first response of a slot, even if the block arrives
+//! a moment later. So a node without the block is asked only once it announces it, or when the attestation
+//! cannot wait any longer. An epoch's first block is the target: a node without it is not asked at all,
+//! unless enough nodes lack it to agree among themselves.
 
 use crate::http::call::Call;
 use crate::http::error::CallError;
@@ -13,30 +14,32 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use types::Slot;
 
-/// Holds back the nodes that lack the block of one slot.
+/// Delays requests to nodes that lack a slot's block.
 #[derive(Debug)]
 pub(crate) struct Hold {
     slot: Slot,
     until: Instant,
-    /// The node whose answer alone would do.
+    /// The node whose response is enough.
     sole: Option<NodeId>,
-    /// Without the block an answer is of no use.
+    /// A response without the block is useless.
     needs_block: bool,
     is_over: watch::Sender<bool>,
 }
 
 impl Hold {
-    /// Until this moment, or until `sole` has answered or failed.
+    /// Delays until `until`, or until `sole` responds or fails.
     pub fn new(slot: Slot, until: Instant, sole: Option<NodeId>) -> Self {
         Self { slot, until, sole, needs_block: false, is_over: watch::Sender::new(false) }
     }
 
-    /// A node that still lacks the block at this moment fails without a question, so that the next attempt can get a good answer of it.
+    /// Like `new`, but a node still without the block at `until` fails unasked, so that a retry can get a
+    /// good response from it.
     pub fn for_target(slot: Slot, until: Instant) -> Self {
         Self { needs_block: true, ..Self::new(slot, until, None) }
     }
 
-    /// Awaits the question to a node when its turn has come. If the answer of `sole` does, the caller drops the others before they are sent.
+    /// Waits for the node's turn, then sends the request. If the response of `sole` suffices, the caller
+    /// drops the others unsent.
     pub async fn ask<T>(
         &self,
         supervision: &Supervision,
@@ -45,7 +48,7 @@ impl Hold {
     ) -> Result<T, CallError> {
         let (mut told, mut is_over) = (node.told.subscribe(), self.is_over.subscribe());
         let lacks_block = || node.health().head_slot < Some(self.slot);
-        // A node whose events do not come must not hold up every vote that needs its voice.
+        // Poll too, so that a node without events does not delay every attestation.
         let reported = async {
             while lacks_block() {
                 sleep(supervision.budgets.data.patience).await;

@@ -1,4 +1,4 @@
-//! Puts one question to the usable nodes by the rule of [`crate::belief`], and words the failures.
+//! Sends one request to the usable beacon nodes as [`crate::belief`] directs, and builds errors.
 
 use crate::belief::choose::{Outcome, choose};
 use crate::belief::question::{Basis, Grade, Question};
@@ -9,7 +9,7 @@ use crate::node::Node;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// A question, and the nodes that may be asked, the best score first.
+/// A request, and the beacon nodes to send it to, best score first.
 #[derive(Debug)]
 pub(crate) struct Panel {
     pub call: Call,
@@ -18,21 +18,21 @@ pub(crate) struct Panel {
     pub question: Question,
 }
 
-/// The answers that count. There is at least one of the best.
+/// The accepted responses, by rank. `best` is never empty.
 #[derive(Debug)]
 pub(crate) struct Chosen<T> {
-    /// Equally good, in the order of `beacon.urls`.
+    /// Tied for best, in `beacon.urls` order.
     pub best: Vec<(Arc<Node>, T)>,
     pub worse: Vec<(Arc<Node>, T)>,
 }
 
-/// No answer counts.
+/// A failed request.
 #[derive(Debug)]
 pub(crate) struct Failed<T> {
     call: Call,
     budget: Budget,
     pub attempts: Vec<(NodeName, CallError)>,
-    /// Sound answers that too few nodes share, each with their number.
+    /// Valid responses that too few nodes share, each with its count.
     pub outvoted: Vec<(NodeName, T, usize)>,
 }
 
@@ -43,7 +43,7 @@ impl<T> From<Failed<T>> for BeaconError {
 }
 
 impl Panel {
-    /// Asks for answers that name no block, and so rest on their node's head.
+    /// Fetches responses that name no block, grading each by its node's head.
     pub async fn read<T, F>(&self, ask: impl Fn(Arc<Node>, Instant) -> F) -> Result<Vec<T>, Failed<T>>
     where
         F: Future<Output = Result<T, CallError>>,
@@ -53,7 +53,7 @@ impl Panel {
         Ok(chosen.best.into_iter().map(|(_, value)| value).collect())
     }
 
-    /// `ask` must end at the deadline that it is given.
+    /// Ranks responses. `ask` must obey its deadline.
     pub async fn choose<T, F>(
         &self,
         ask: impl Fn(Arc<Node>, Instant) -> F,

@@ -1,9 +1,9 @@
-//! A batch that a node refuses as a whole is offered to it in halves, so that one item does not cost the others.
+//! Retries a rejected batch in halves, so that one bad item does not make a beacon node drop the others.
 //!
-//! The API has a list of refused items for most batches, but not every client gives it, and some stop at the first bad item. Whoever got
-//! the others already takes them a second time.
+//! The API lists the rejected items for most batches, but not every client does, and some stop at the first
+//! bad item. Resending accepted items is harmless.
 //!
-//! **Bound**: [`MAX_HALVES`] further requests for one batch and node. What is left then counts as refused together.
+//! **Bound**: [`MAX_HALVES`] further requests per batch and node. The remaining parts then count as rejected.
 
 use crate::http::Request;
 use crate::http::call::Call;
@@ -14,10 +14,10 @@ use futures::future::join_all;
 use serde::Serialize;
 use std::ops::Range;
 
-/// Enough to single out one item among thousands, or each of 16.
+/// Enough to isolate one bad item in thousands, or each of 16.
 const MAX_HALVES: usize = 32;
 
-/// A list in JSON, of which any part can be sent.
+/// A JSON list that can be submitted in parts.
 #[derive(Debug)]
 pub(crate) struct Batch {
     template: Request,
@@ -26,7 +26,7 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    /// The items, to be posted to `path`, with the name of a fork for the calls that want one.
+    /// Encodes `items` for a POST to `path`. `fork` sets the version header, if one is needed.
     pub fn new<T: Serialize>(
         call: Call,
         path: &str,
@@ -53,11 +53,12 @@ impl Batch {
         self.template.with_body([b"[", items.as_slice(), b"]"].concat().into())
     }
 
-    /// Offers every item through `send`.
+    /// Submits all items with `send`.
     ///
     /// # Errors
-    /// With the places of the items that were not taken; without, as the node said it, when it took none and named none.
-    pub async fn offer<F: Future<Output = Result<(), CallError>>>(
+    /// Lists the indices of the rejected items, or is the node's own error if it accepted none and listed
+    /// none.
+    pub async fn send_all<F: Future<Output = Result<(), CallError>>>(
         &self,
         call: Call,
         send: impl Fn(Request) -> F,
@@ -70,10 +71,11 @@ impl Batch {
         while !parts.is_empty() {
             let answers = join_all(parts.iter().map(|part| send(self.request(part.clone())))).await;
             for (part, answer) in std::mem::take(&mut parts).into_iter().zip(answers) {
-                let Some(error) = answer.err().and_then(|error| unless_known(call, part.len(), error)) else {
+                let Some(error) = answer.err().and_then(|error| without_duplicates(call, part.len(), error))
+                else {
                     continue;
                 };
-                if part.len() > 1 && halves < MAX_HALVES && may_be_about_one(call, &error) {
+                if part.len() > 1 && halves < MAX_HALVES && may_succeed_in_parts(call, &error) {
                     let middle = part.start.midpoint(part.end);
                     parts.extend([part.start..middle, middle..part.end]);
                     halves = halves.saturating_add(2);
@@ -82,16 +84,17 @@ impl Batch {
                 }
             }
         }
-        summary(failed, count)
+        merge_failures(failed, count)
     }
 }
 
-fn listed(error: &CallError) -> &[ItemFailure] {
+fn item_failures(error: &CallError) -> &[ItemFailure] {
     if let CallError::Status { failures, .. } = error { failures } else { &[] }
 }
 
-/// A refusal of `count` items, without the preferences that the node has already: they are sent again whenever it may have lost them.
-fn unless_known(call: Call, count: usize, mut error: CallError) -> Option<CallError> {
+/// Drops "already known" failures from the error for `count` preferences, which are resent whenever a node
+/// may have lost them.
+fn without_duplicates(call: Call, count: usize, mut error: CallError) -> Option<CallError> {
     let is_known = |message: &str| {
         let letters = message.to_lowercase().replace([' ', '_'], "");
         ["alreadyknown", "alreadyseen", "duplicate"].iter().any(|words| letters.contains(words))
@@ -106,18 +109,18 @@ fn unless_known(call: Call, count: usize, mut error: CallError) -> Option<CallEr
     (!failures.is_empty()).then_some(error)
 }
 
-/// Whether a smaller batch may fare better.
-fn may_be_about_one(call: Call, error: &CallError) -> bool {
+/// Whether a smaller batch might succeed.
+fn may_succeed_in_parts(call: Call, error: &CallError) -> bool {
     let is_about_the_body = matches!(error, CallError::Status { status: 400 | 413 | 422, .. })
         || call.is_itemwise() && matches!(error, CallError::Status { status: 500, .. });
-    is_about_the_body && listed(error).is_empty() && !error.says_no_relay()
+    is_about_the_body && item_failures(error).is_empty() && !error.says_no_relay()
 }
 
-/// The failures of parts as one answer to the whole batch of `count` items. It is final only if all of them are.
-fn summary(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(), CallError> {
+/// Merges the parts' failures into one result for the batch of `count` items; final only if all of them are.
+fn merge_failures(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(), CallError> {
     failed.sort_by_key(|(part, _)| part.start);
     let Some((_, first)) = failed.first() else { return Ok(()) };
-    let unnamed = failed.iter().filter(|(_, error)| listed(error).is_empty());
+    let unnamed = failed.iter().filter(|(_, error)| item_failures(error).is_empty());
     let passing = unnamed.clone().map(|(_, error)| error).find(|error| !error.is_final());
     if unnamed.map(|(part, _)| part.len()).sum::<usize>() == count {
         return Err(passing.unwrap_or(first).clone());
@@ -126,7 +129,7 @@ fn summary(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(
         passing.map_or(400, |error| if let CallError::Status { status, .. } = error { *status } else { 408 });
     let mut failures = Vec::new();
     for (part, error) in &failed {
-        let named = listed(error);
+        let named = item_failures(error);
         if named.is_empty() {
             failures.extend(part.clone().map(|index| ItemFailure { index, message: error.to_string() }));
         }

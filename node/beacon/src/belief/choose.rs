@@ -1,6 +1,7 @@
-//! Asks the nodes one [`Question`], and decides how long to wait. Speed decides only among equal answers.
+//! Sends one [`Question`] to the beacon nodes, and decides how long to wait. Speed only breaks ties.
 //!
-//! A failure moves on to the next node at once, and a silence after the patience, without giving the silent node up.
+//! The next node is tried at once after a failure, or after a delay if there is no response; the slow request
+//! continues.
 
 use crate::belief::question::{Basis, Grade, Question};
 use crate::http::event::NodeId;
@@ -9,43 +10,43 @@ use std::cmp::Reverse;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// The pause before a node that has failed is asked again.
+/// Delay before a failed beacon node is retried.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// One node's answer.
+/// A node's response.
 #[derive(Debug)]
 pub(crate) struct Answer<T> {
     pub node: NodeId,
     pub value: T,
     pub grade: Grade,
-    /// Nodes that gave the same, this one among them.
+    /// Number of nodes with this same response.
     pub voices: usize,
 }
 
-/// What a question brought.
+/// A request's results.
 #[derive(Debug)]
 pub(crate) struct Outcome<T, E> {
-    /// The answers that count, the best first. Equals are in the order of `beacon.urls`.
+    /// The accepted responses, best first. Ties are in the order of `beacon.urls`.
     pub accepted: Vec<Answer<T>>,
-    /// How many of them are as good as the first.
+    /// Number of responses tied for best.
     pub equals: usize,
     pub refused: Vec<Answer<T>>,
     pub failures: Vec<(NodeId, E)>,
-    /// The nodes that were still working when the wait ran out.
+    /// Beacon nodes that had not responded when the wait ended.
     pub slow: Vec<NodeId>,
 }
 
-/// How good an answer is, and whether enough nodes share it; `None` if it does not count.
+/// Returns a response's grade, and whether enough nodes share it; `None` if unusable.
 fn rank<T>(question: &Question, answer: &Answer<T>) -> Option<(Grade, bool)> {
     let is_agreed = answer.voices >= question.agreement();
     (answer.grade > Grade::Behind && (is_agreed || !question.must_agree)).then_some((answer.grade, is_agreed))
 }
 
-/// Asks `nodes`, which are in the order of preference. Each `ask` must end by itself.
+/// Queries `nodes`, in order of preference. Each `ask` must time out by itself.
 pub(crate) async fn choose<T, E, F>(
     question: &Question,
     mut nodes: Vec<NodeId>,
-    patience: Duration,
+    failover_delay: Duration,
     ask: impl Fn(NodeId) -> F,
     is_same: impl Fn(&T, &T) -> bool,
 ) -> Outcome<T, E>
@@ -64,14 +65,14 @@ where
     };
     let (mut unasked, mut under_way) = (nodes.clone().into_iter(), FuturesUnordered::new());
     let (mut open, mut answers, mut failures) = (nodes, Vec::<Answer<T>>::new(), Vec::<(NodeId, E)>::new());
-    let (wait_ends, mut patience_ends, mut due) = (Instant::now() + question.wait, Instant::now(), at_once);
+    let (wait_ends, mut failover_at, mut due) = (Instant::now() + question.wait, Instant::now(), at_once);
     let mut slow = Vec::new();
     loop {
         let best = answers.iter().filter_map(|answer| rank(question, answer)).max();
         let is_good = best.is_some_and(|(grade, _)| grade >= Grade::Doubtful(None));
         for node in unasked.by_ref().take(if is_good { 0 } else { due }) {
             under_way.push(start(node, false));
-            patience_ends = Instant::now() + patience;
+            failover_at = Instant::now() + failover_delay;
         }
         let mut working = open.iter().copied().filter(|node| !unasked.as_slice().contains(node));
         match best {
@@ -84,7 +85,7 @@ where
             _ if is_good && !working.any(|node| question.is_awaited(node)) => break,
             _ => {}
         }
-        let until = if is_good { Some(wait_ends) } else { (unasked.len() > 0).then_some(patience_ends) };
+        let until = if is_good { Some(wait_ends) } else { (unasked.len() > 0).then_some(failover_at) };
         let next = match until {
             Some(until) => timeout_at(until, under_way.next()).await,
             None => Ok(under_way.next().await),

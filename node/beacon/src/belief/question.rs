@@ -1,4 +1,4 @@
-//! What each kind of question needs of the chain, and what an answer to it is worth.
+//! Grades a response by how recent a block each kind of request needs.
 
 use crate::belief::Belief;
 use crate::http::event::NodeId;
@@ -6,33 +6,34 @@ use std::cmp::Reverse;
 use std::time::Duration;
 use types::{Epoch, Root, Slot};
 
-/// Slots by which a node may lag and still be as good as any other for a plain read.
+/// Slots that a beacon node may lag without being ranked lower for a plain read.
 const READ_SLACK: u64 = 4;
 
-/// The block that an answer rests on: an attestation's head, a block's parent, or the dependent root of duties.
+/// The block a response is based on: an attestation's head, a block's parent, or the dependent root of
+/// duties.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Basis {
     pub root: Option<Root>,
-    /// Its slot, or else that of the node's head. An unknown slot counts as the oldest.
+    /// The block's slot, or else the node's head slot. `None` counts as the oldest.
     pub slot: Option<Slot>,
 }
 
-/// What an answer is worth; more is better.
+/// A response's quality; greater is better.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Grade {
-    /// Its node follows another branch.
+    /// The node is on another branch.
     OtherBranch,
-    /// Its node lacks blocks, without which the answer is worse than none.
+    /// The node lacks blocks, which makes the response worse than none.
     Behind,
-    /// It rests on an older block. It is taken when no node with a newer one is still working.
+    /// Based on an older block. Used only if no node with a newer one is still pending.
     Stale(Option<Slot>),
-    /// Its node has the chosen head and names another block, as in a reorg.
+    /// The node has the chosen head but names another block, as in a reorg.
     Doubtful(Option<Slot>),
-    /// It rests on the chosen head, or on a newer block.
+    /// Based on the chosen head, or on a newer block.
     Current(Option<Slot>),
 }
 
-/// Which nodes are asked at once. The others follow one by one, after a failure or a silence.
+/// Which beacon nodes are asked first. The rest follow one by one, after a failure or delay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Opening {
     Best,
@@ -40,33 +41,34 @@ enum Opening {
     All,
 }
 
-/// One question to the beacon nodes.
+/// Rules to send and grade a read.
 #[derive(Debug, Clone)]
 pub(crate) struct Question {
     belief: Belief,
-    /// Blocks after this slot make no difference to the answer.
+    /// Blocks after this slot do not affect the response.
     limit: Slot,
-    /// The block that the answer should rest on, if that is known.
+    /// The block that the response should be based on, if known.
     expected: Option<Root>,
-    /// An answer on an older block is worthless.
+    /// Responses before this slot are useless.
     floor: Option<Slot>,
-    /// Whether the answer of a node that is behind will do when the others have failed. Otherwise the caller asks again.
+    /// Whether a lagging beacon node's response is accepted once the others have failed. Otherwise the caller
+    /// retries.
     takes_stale: bool,
-    /// Whether answers count whatever they rest on.
+    /// Whether every response is accepted.
     takes_any: bool,
-    /// A current answer on a block of this slot or later cannot be bettered.
+    /// A current response based on this slot or later cannot be beaten.
     best_possible: Option<Slot>,
     /// Whether a node whose pools may lack attestations is asked later.
     needs_pools: bool,
     opening: Opening,
-    /// Whether an answer counts only if `beacon.agreement` nodes share it. Otherwise that is a preference.
+    /// Whether `beacon.agreement` nodes must share a response. Otherwise agreement is only preferred.
     pub(super) must_agree: bool,
-    /// How long equals are waited for once there is an answer, from the start.
+    /// How long to wait for more responses after a good one, from the start.
     pub(super) wait: Duration,
 }
 
 impl Question {
-    /// For what does not depend on the newest blocks, such as validators: the first answer of the best node.
+    /// A read that needs no recent block, such as validators. Takes the best node's first response.
     pub fn read(belief: Belief) -> Self {
         Self {
             limit: belief.head().unwrap_or_default().saturating_sub(READ_SLACK),
@@ -83,13 +85,14 @@ impl Question {
         }
     }
 
-    /// For every answer that comes within `wait`, where the question itself names the block or any node's word counts.
+    /// Collects every response within `wait`, for requests that name their block or where any node's report
+    /// counts.
     pub fn survey(belief: Belief, wait: Duration) -> Self {
         Self { takes_any: true, opening: Opening::All, wait, ..Self::read(belief) }
     }
 
-    /// For the attestation data of `slot`. An older head is the last resort, and one from before the target is none: this operator would
-    /// refuse the right target of the others.
+    /// A request for the attestation data of `slot`. An older head is the last resort; one before the target
+    /// is useless, as we would then reject the others' correct target.
     pub fn attestation(belief: Belief, slot: Slot, wait: Duration, is_last_chance: bool) -> Self {
         let into_epoch = slot.get().checked_rem(belief.slots_per_epoch).unwrap_or_default();
         Self {
@@ -105,8 +108,8 @@ impl Question {
         }
     }
 
-    /// For the block of `slot`. One on a parent before `oldest_parent` would be orphaned. When there is no time left to wait for a better
-    /// block, there is none to ask again either.
+    /// A request for the block of `slot`. One on a parent before `oldest_parent` would be orphaned. A zero
+    /// `wait` also means that there is no time left to retry.
     pub fn block(belief: Belief, slot: Slot, oldest_parent: Option<Slot>, wait: Duration) -> Self {
         Self {
             limit: slot.saturating_sub(1),
@@ -120,8 +123,8 @@ impl Question {
         }
     }
 
-    /// For duties that follow from the blocks before `fixed_in`. Those of another shuffling are worse than none: an attestation in the
-    /// wrong slot uses up the validator's epoch.
+    /// A request for duties fixed by the blocks before `fixed_in`. Duties of another shuffling are worse than
+    /// none: attesting in the wrong slot uses up the validator's epoch.
     pub fn duties(belief: Belief, fixed_in: Epoch, wait: Duration) -> Self {
         let limit = Slot(fixed_in.get().saturating_mul(belief.slots_per_epoch));
         let expected = belief.head_event().and_then(|head| {
@@ -169,24 +172,26 @@ impl Question {
         }
     }
 
-    /// Whether no other answer can be better than one of this grade.
+    /// Whether no other response can beat one of this grade.
     pub(super) fn is_settled_by(&self, grade: Grade) -> bool {
         self.best_possible.is_some() && grade >= Grade::Current(self.best_possible)
     }
 
-    /// The newest block that a node's answer should rest on.
+    /// The newest slot a node's response should reflect.
     pub(super) fn reach(&self, node: NodeId) -> Option<Slot> {
         self.belief.serving_head(node).min(self.needed())
     }
 
-    /// Whether `failed` is asked again while `others` work: they are behind it, so their answers will probably be refused.
+    /// Whether to retry `failed` while `others` are pending: they are behind it, so their responses are
+    /// likely useless.
     pub(super) fn is_asked_again(&self, failed: NodeId, others: &[NodeId]) -> bool {
         let best = others.iter().map(|node| self.reach(*node)).max();
         let head = self.belief.report(failed).and_then(|report| report.head).min(self.needed());
         !self.takes_stale && best.is_some_and(|best| best < head)
     }
 
-    /// Whether a node is worth waiting for when there is an answer that will do. So a dead node costs the wait once, not in every slot.
+    /// Whether to wait for a node although a usable response has arrived. A dead node thus causes one wait,
+    /// not one in every slot.
     pub(super) fn is_awaited(&self, node: NodeId) -> bool {
         let is_reliable = self.belief.reports.get(node.0).is_some_and(|report| report.is_reliable);
         let lacks_the_parent = self.needs_pools && self.reach(node) < self.needed();
@@ -197,7 +202,7 @@ impl Question {
         self.belief.agreement
     }
 
-    /// Puts the nodes in the order of asking, and returns how many are asked at once. Equals keep their order.
+    /// Sorts the beacon nodes into request order, and returns how many to ask at once. Ties keep their order.
     pub(super) fn line_up(&self, nodes: &mut [NodeId]) -> usize {
         let rank = |node: &NodeId| {
             let report = self.belief.report(*node);

@@ -121,7 +121,8 @@ fn duties_are_judged_by_their_dependent_root() {
 type Does = (u64, Option<u64>);
 const SILENT: Does = (4_000, None);
 
-/// Whose answers count, who was asked when, and how long it took: in virtual milliseconds, with a patience of 1,000.
+/// Whose answers count, who was asked when, and how long it took: in virtual milliseconds, with a delay of
+/// 1,000.
 async fn run(question: Question, nodes: &[Does]) -> (Vec<usize>, Vec<(usize, u128)>, u128) {
     let (start, asked) = (Instant::now(), RefCell::new(Vec::new()));
     let ask = |NodeId(place)| {

@@ -1,9 +1,9 @@
-//! The address of a beacon node, as people copy it from a provider's page or a browser.
+//! Normalises beacon node URLs, as copied from a provider's page or a browser.
 
 use std::collections::HashSet;
 use url::Url;
 
-/// How many nodes these addresses lead to: one that is written twice would agree with itself.
+/// Counts the distinct beacon nodes in `urls`: a node listed twice would agree with itself.
 #[must_use]
 pub fn different_nodes(urls: &[String]) -> usize {
     urls.iter()
@@ -13,16 +13,17 @@ pub fn different_nodes(urls: &[String]) -> usize {
         .len()
 }
 
-/// Where the paths of the Beacon API are asked for.
+/// The base URL of a node's Beacon API.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Address {
     base: String,
-    /// An access key that the provider wants with every call, with its `?`.
+    /// The query with its `?`: a provider's access key, sent on every call.
     query: String,
 }
 
 impl Address {
-    /// A path of the API at the end (`/eth/v1`, or the call of a provider's example) is dropped, since calls bring it along.
+    /// Parses a URL, dropping a trailing API path (`/eth/v1`, or a provider's example endpoint), as each call
+    /// adds its own.
     pub fn of(url: &Url) -> Self {
         let query = url.query().filter(|query| !query.is_empty());
         let mut bare = url.clone();
@@ -38,7 +39,7 @@ impl Address {
         }
     }
 
-    /// What is the same for two spellings of one address.
+    /// A canonical form, for detecting duplicate URLs.
     pub fn place(url: &Url) -> Self {
         let mut url = url.clone();
         // None of these can fail with an http address, which has a host.
@@ -49,7 +50,7 @@ impl Address {
         Self::of(&url)
     }
 
-    /// The whole address of a path, which may have a query of its own.
+    /// The full URL of `path`, which may have a query of its own.
     pub fn at(&self, path: &str) -> String {
         let query = if path.contains('?') { self.query.replacen('?', "&", 1) } else { self.query.clone() };
         format!("{}{path}{query}", self.base)

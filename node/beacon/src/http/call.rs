@@ -1,7 +1,7 @@
-//! Every kind of call to a beacon node, and what each may cost.
+//! The kinds of Beacon API call, and the time budget of each.
 //!
-//! The kind is the one name of a call everywhere: in the budget table, in errors, in log lines and in metrics labels.
-//! Deadlines are data built once from the slot length ([`Budgets::for_slot`]); no call site carries a figure.
+//! A kind names its call everywhere: in the budget table, errors, logs and metric labels. Timeouts are
+//! computed once from the slot length ([`Budgets::for_slot`]); no call site hard-codes one.
 
 use std::time::Duration;
 
@@ -75,17 +75,20 @@ types::named_enum! {
         Committees => "committees",
         /// `POST /eth/v1/validator/liveness/{epoch}`
         Liveness => "liveness",
-        /// `GET /eth/v1/beacon/blinded_blocks/{block_id}`, from Gloas on `GET /eth/v2/beacon/blocks/{block_id}`
+        /// `GET /eth/v1/beacon/blinded_blocks/{block_id}`, from Gloas on
+        /// `GET /eth/v2/beacon/blocks/{block_id}`
         BlockVotes => "block_votes",
         /// `GET /eth/v1/events`
         Events => "events",
-        /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`, and `validators` for their balances
+        /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and
+        /// `pending_partial_withdrawals`, and `validators` for their balances
         Stakes => "stakes",
         /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
         Rewards => "rewards",
-        /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for the accounts of what validators earned
+        /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for reward
+        /// accounting
         Earnings => "earnings",
-        /// `GET /eth/v2/beacon/blocks/{block_root}`, from Gloas on its envelope, to see whom an own block has paid
+        /// `GET /eth/v2/beacon/blocks/{block_root}`, from Gloas on its envelope, to see whom our block paid
         Payout => "payout",
         /// `GET /eth/v1/beacon/states/head/sync_committees`
         SyncCommittee => "sync_committee",
@@ -93,7 +96,8 @@ types::named_enum! {
 }
 
 impl Call {
-    /// Whether each node must take it for itself: it prepares for duties, and the others do not pass it on, or only once.
+    /// Whether each beacon node needs this call itself: it prepares duties, and is not gossiped, or only
+    /// once.
     #[must_use]
     pub const fn is_for_every_node(self) -> bool {
         matches!(
@@ -105,7 +109,7 @@ impl Call {
         )
     }
 
-    /// Whether a batch of this kind can be accepted in part: a refusal then says which items it is about.
+    /// Whether a batch of this kind can be accepted in part, with an error that lists the rejected items.
     #[must_use]
     pub const fn is_itemwise(self) -> bool {
         matches!(
@@ -120,9 +124,10 @@ impl Call {
         )
     }
 
-    /// Whether an error answered to this call is about what was submitted and not about the node's health: nodes answer 500 to a block they know
-    /// already, to a blinded one whose payload they do not have, and to what is meant for a builder that they do not reach. Duties can be done
-    /// without headers, and without liveness and rewards, which some clients serve only with a flag.
+    /// Whether an error status for this call says nothing about the beacon node's health. Nodes return 500
+    /// for a known block, a blinded one whose payload they lack, and anything for a builder they cannot
+    /// reach. Duties work without headers, and without liveness and rewards, which some clients serve only
+    /// with a flag.
     #[must_use]
     pub(crate) const fn is_refused_with_any_status(self) -> bool {
         matches!(
@@ -138,7 +143,7 @@ impl Call {
         )
     }
 
-    /// Whether the time of a call says how fast the node is (small answer, no work that grows with the arguments).
+    /// Whether the call's duration measures the beacon node's latency (small response, constant work).
     #[must_use]
     pub const fn tells_latency(self) -> bool {
         match self {
@@ -185,61 +190,63 @@ impl Call {
     }
 }
 
-/// What one call may cost.
+/// One call's time limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Budget {
-    /// From the start of the call, over all nodes tried, until it fails.
+    /// Timeout of the whole call, across all beacon nodes tried.
     pub total: Duration,
-    /// How long one node may stay silent before the next one is asked as well. The first is not cancelled: whichever
-    /// answers first wins. For submissions, which go to all nodes at once, it is the pause before a dropped connection is
-    /// tried again.
+    /// How long to wait for one beacon node before also asking the next. The first request is not cancelled;
+    /// the first response wins. For submissions, which go to all nodes at once, it is the delay before a
+    /// dropped connection is retried.
     pub patience: Duration,
 }
 
-/// The budget of every kind of call, and the paces of the background work.
+/// Time limits for every kind of call, and background task intervals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Budgets {
     /// Reads that a duty waits for: attestation data, aggregates, contributions.
     pub data: Budget,
-    /// How long attestation data of several nodes are waited for when there are some that will do: from the question on.
+    /// How long after the request to wait for more attestation data once some is usable.
     pub choice: Duration,
-    /// The production of a block. All nodes in step are asked at once; `patience` is what they have before those that are not are asked too.
+    /// Block production. All beacon nodes in step are asked at once; the others are also asked after the
+    /// budget's failover delay.
     pub block: Budget,
-    /// How long a node that was far behind is not among the first asked for a block: it has not heard the votes of that time, and a block
-    /// without them is worth less. An epoch, which is how long they may be included.
+    /// How long a beacon node that was far behind is not asked first for a block. It missed attestations, so
+    /// its block would be worth less. One epoch, which is how long they can be included.
     pub keep_up: Duration,
     /// Submissions of signed objects.
     pub submit: Budget,
-    /// Everything small: genesis, spec, version, syncing, finality, one block, subscriptions, preparations, registrations, exits.
+    /// Everything small: genesis, spec, version, syncing, finality, one block, subscriptions, preparations,
+    /// registrations, exits.
     pub common: Budget,
-    /// Duties, which others wait for: another node is asked soon, and a slow one may take its time.
+    /// Duty lookups, which other work waits for: fast failover, but a long total timeout.
     pub duties: Budget,
-    /// Other answers that grow with the number of validators: validators, committees, liveness.
+    /// Other responses that grow with the validator count: validators, committees, liveness.
     pub bulk: Budget,
-    /// To open the event stream (until the response header), not its life. Long: a node may send the header with its first event,
-    /// and a chain without blocks has none to tell of.
+    /// Opening the event stream, up to the response header. Long, because a node may send the header only
+    /// with its first event, and a chain without blocks has no events.
     pub events_open: Budget,
-    /// A stream that does not tell of a head which the node has had for this long counts as dead and is opened again.
+    /// An event stream is reopened if it has not announced a head that its beacon node has had for this long.
     pub events_deaf: Duration,
-    /// Between two looks at whether the stream has missed a head.
+    /// Interval between checks for a missed head event.
     pub events_look: Duration,
-    /// Pause before an ended stream is opened again.
+    /// Delay before reopening a closed event stream.
     pub events_pause: Duration,
-    /// Between two health probes of a node that answers.
+    /// Health probe interval for a responsive node.
     pub probe: Duration,
-    /// Between two attempts at a node that does not.
+    /// Retry interval for an unresponsive node.
     pub retry: Duration,
-    /// Between two checks that a node is still on the same chain.
+    /// Interval for rechecking which chain a beacon node is on.
     pub reverify: Duration,
-    /// To open a TCP (and TLS) connection.
+    /// TCP (and TLS) connect timeout.
     pub connect: Duration,
     /// An idle pooled connection is closed after this time. Longer than two probes, which keep it open.
     pub idle: Duration,
 }
 
 impl Budgets {
-    /// The budgets of a chain with this slot length. Source: ssv `beacon/goclient` (5 s common, 60 s long, 1 s reconnect at a 12 s
-    /// slot), scaled with the slot where a duty waits.
+    /// The budgets of a chain with this slot length. Source: ssv `beacon/goclient` (5 s common, 60 s long, 1
+    /// s reconnect at a 12 s slot), scaled with the slot where a duty waits.
     #[must_use]
     pub fn for_slot(slot: Duration) -> Self {
         let floor = Duration::from_millis(500);
@@ -248,13 +255,14 @@ impl Budgets {
             patience: (slot / 12).max(Duration::from_millis(100)),
         };
         Self {
-            // A third of a slot is where an attestation loses its worth step by step; a silent node costs a 48th of it.
+            // After a third of a slot an attestation gradually loses value; a silent node delays it by 1/48
+            // slot.
             data: Budget {
                 total: (slot / 3).max(floor),
                 patience: (slot / 48).max(Duration::from_millis(50)),
             },
             choice: (slot / 24).max(Duration::from_millis(50)),
-            // As long as a block is of any use: a node that was given up earlier and asked again would build two.
+            // As long as a block is useful: a node that timed out earlier and was retried would build two.
             block: Budget { total: (slot / 2).max(floor), patience: (slot / 6).max(floor / 2) },
             keep_up: slot * 32,
             submit: Budget { total: (slot * 5 / 12).max(floor), patience: Duration::from_millis(100) },
@@ -322,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn twelve_second_slots_have_the_reference_figures() {
+    fn twelve_second_slots_have_the_go_nodes_figures() {
         let budgets = Budgets::for_slot(Duration::from_secs(12));
         assert_eq!(budgets.common.total, Duration::from_secs(5));
         assert_eq!(budgets.bulk.total, Duration::from_secs(60));

@@ -1,85 +1,89 @@
-//! What the `Date` of a node's answers says about our clock.
+//! Estimates our clock offset from HTTP `Date` headers.
 //!
-//! A date is whole seconds, so one of them is worth little. But each answer was made between the moment we asked and the moment its
-//! header came, and its date is the second in which that was by the node's clock: the node's clock is ahead of ours by more than
-//! `date - received` and by less than `date + 1 s - sent`. Every exchange gives such an interval, and what lies in all of them is the
-//! narrower the nearer to the change of a second some of them were. Duties ask at the same places of every second, so one question in a
-//! while is asked for its date alone, when the node's second should change by what is known so far ([`OffsetEstimate::next_sample_time`]): it
-//! halves what is left, until that is as wide as the question takes.
+//! A date has whole seconds, so one alone says little. But it was generated between sending the request and
+//! receiving the response header, so the beacon node's clock is ahead of ours by more than `date - received`
+//! and by less than `date + 1 s - sent`. Every exchange gives such an interval, and their intersection
+//! narrows as exchanges fall closer to a change of second. Duties send requests at fixed points of the
+//! second, so an extra request is occasionally timed for the estimated change of the node's second
+//! ([`OffsetEstimate::next_sample_time`]). Each halves the interval, down to the round-trip time.
 //!
-//! * A server that repeats a date beyond its second makes the upper ends too low, never the lower ones too high. So where the ends
-//!   contradict each other the lower end counts. A busy server does so for about as long as it takes to answer, so half of the usual
-//!   round trip is added to the error.
-//! * When our clock is set, the wall clock moves against the steady one. Until the next answer a large step is added to the offset; then what was
-//!   measured before is void, as the node may share our clock. It is void too when the node's dates jump.
+//! * A server that repeats a stale date makes the upper bounds too low, never the lower bounds too high. So
+//!   if the bounds conflict, the lower one counts. A busy server does this for about as long as it takes to
+//!   respond, so half the typical round trip is added to the error.
+//! * When our clock is set, the wall clock moves against the monotonic one. Until the next response, a large
+//!   step is added to the offset; then earlier samples are discarded, as the node may share our clock. They
+//!   are also discarded when the node's dates jump.
 //!
-//! **Bound**: the narrowest ends of each [`SPAN`], for [`KEPT`] of them. A bad oscillator drifts by a few milliseconds meanwhile.
+//! **Bound**: the tightest bounds of each [`SPAN`], for [`KEPT`] of them. A bad oscillator drifts by a few
+//! milliseconds meanwhile.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// What is held in one piece.
+/// Length of a sample bucket.
 const SPAN: Duration = Duration::from_secs(3);
-/// Spans that are held and count.
+/// Number of buckets kept.
 const KEPT: usize = 60;
-/// With fewer exchanges nothing is said, unless they prove [`BEHIND_MICROS`] or [`JUMP_MICROS`].
-pub(crate) const FEWEST: u64 = 12;
-/// A clock that is certainly so far behind is reported at once: a node that starts builds its slashing floor on it.
+/// Minimum samples for an estimate, unless they prove [`BEHIND_MICROS`] or [`JUMP_MICROS`].
+pub(crate) const MIN_SAMPLES: u64 = 12;
+/// A clock provably this far behind is reported at once: slashing protection watermarks rely on it at
+/// startup.
 const BEHIND_MICROS: i64 = 500_000;
-/// More than a repeated date explains. A clock that is so far ahead is reported at once, and dates that move so far have jumped.
+/// More than a stale date explains. A clock this far ahead is reported at once, and dates that move this far
+/// have jumped.
 const JUMP_MICROS: i64 = 2_000_000;
-/// So many dates in a row must have jumped back: a single one may come from a cache.
+/// Consecutive old dates needed to accept a backward jump; one may be from a cache.
 const JUMPED_BACK: u8 = 3;
-/// The wall clock was set if it moved this far against the steady one between two exchanges.
+/// The wall clock was set if it moved this far against the monotonic one between exchanges.
 const SET_MICROS: i64 = 20_000;
 
 const SECOND_MICROS: i64 = 1_000_000;
 
-/// One question and the head of its answer.
+/// Timestamps of one HTTP round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Exchange {
-    /// When it was asked, by our wall clock in microseconds since 1970.
+    /// When the request was sent, in Unix microseconds by our clock.
     pub sent_unix_micros: u64,
-    /// When the head of the answer was there.
+    /// When the response header arrived.
     pub received_unix_micros: u64,
-    /// The same moment by a steady clock, in microseconds since any moment.
+    /// The arrival time on the monotonic clock, in microseconds.
     pub steady_micros: u64,
-    /// The date of the answer, in seconds since 1970.
+    /// The `Date` header, in Unix seconds.
     pub date_unix_seconds: u64,
 }
 
 /// How far our clock is ahead of a node's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClockOffset {
-    /// Negative when ours is behind.
+    /// Negative if ours is behind.
     pub ahead_micros: i64,
-    /// How far off that may be, either way.
+    /// Margin of error, in both directions.
     pub error_micros: u64,
 }
 
-/// What the exchanges of one span say: the node's clock is ahead of ours by something between `low` and `high`.
+/// The exchanges in one time bucket. They put the beacon node's clock between `low` and `high` ahead of ours.
 #[derive(Debug, Clone, Copy)]
 struct Span {
     number: u64,
     low: i64,
     high: i64,
     exchanges: u64,
-    /// The shortest one.
+    /// Shortest seen.
     round_trip: u64,
 }
 
-/// What is left of all spans.
+/// The spans' intersection.
 #[derive(Debug, Clone, Copy)]
-struct Left {
+struct Intersection {
     low: i64,
     high: i64,
     exchanges: u64,
-    /// In the middle of those of the spans.
+    /// Median of the spans' round trips.
     round_trip: u64,
 }
 
-impl Left {
-    /// Half of the width, rounded up: the truth may be at either end.
+impl Intersection {
+    /// Half the width, rounded up: the offset may be at either end.
     const fn half(&self) -> i64 {
         self.high.saturating_sub(self.low).saturating_add(1) / 2
     }
@@ -90,13 +94,13 @@ impl Left {
     }
 }
 
-/// What a node's dates have said.
+/// Clock offset estimator state.
 #[derive(Debug, Default)]
 pub(crate) struct OffsetEstimate {
     spans: VecDeque<Span>,
-    /// Wall clock minus steady clock at the last exchange.
+    /// Wall minus monotonic clock at the last exchange.
     apart: Option<i64>,
-    /// Dates in a row that were far older than those before.
+    /// Consecutive dates that were far older than expected.
     too_old: u8,
 }
 
@@ -108,7 +112,7 @@ impl OffsetEstimate {
         if self.apart.replace(apart).is_some_and(was_set) {
             self.spans.clear();
         }
-        // An exchange during which our clock was set back says nothing.
+        // Discard an exchange during which our clock was set back.
         if sent > received {
             return;
         }
@@ -120,7 +124,7 @@ impl OffsetEstimate {
             exchanges: 1,
             round_trip: received.abs_diff(sent),
         };
-        let left = self.left(exchange.received_unix_micros);
+        let left = self.intersection(exchange.received_unix_micros);
         let is_too_old = left.is_some_and(|left| one.high.saturating_add(JUMP_MICROS) < left.low);
         self.too_old = if is_too_old { self.too_old.saturating_add(1) } else { 0 };
         if is_too_old && self.too_old < JUMPED_BACK {
@@ -147,14 +151,14 @@ impl OffsetEstimate {
         self.spans.push_back(one);
     }
 
-    /// What is left at `now`; `None` if there is nothing fresh.
-    fn left(&self, now_unix_micros: u64) -> Option<Left> {
+    /// Intersects the recent spans; `None` if there are none.
+    fn intersection(&self, now_unix_micros: u64) -> Option<Intersection> {
         let kept = u64::try_from(KEPT).unwrap_or(u64::MAX);
         let oldest = span_of(now_unix_micros).saturating_sub(kept);
         let fresh = || self.spans.iter().filter(|span| span.number >= oldest);
         let mut round_trips: Vec<u64> = fresh().map(|span| span.round_trip).collect();
         round_trips.sort_unstable();
-        Some(Left {
+        Some(Intersection {
             low: fresh().map(|span| span.low).max()?,
             high: fresh().map(|span| span.high).min()?,
             exchanges: fresh().map(|span| span.exchanges).fold(0, u64::saturating_add),
@@ -162,7 +166,8 @@ impl OffsetEstimate {
         })
     }
 
-    /// What follows at this moment of both clocks, with a large step of ours since the last exchange; `None` while too little is known.
+    /// Estimates the offset now, including any large step of our clock since the last exchange; `None` with
+    /// too few samples.
     pub(crate) fn offset_at(&self, now_unix_micros: u64, steady_micros: u64) -> Option<ClockOffset> {
         let step = micros(now_unix_micros).saturating_sub(micros(steady_micros)).saturating_sub(self.apart?);
         // On a busy machine the two clocks are not read at the same moment, which looks like a small step.
@@ -171,19 +176,22 @@ impl OffsetEstimate {
         Some(ClockOffset { ahead_micros: offset.ahead_micros.saturating_add(step), ..offset })
     }
 
-    /// What follows at `now` on a clock that was not set since the last exchange.
+    /// Estimates the offset, assuming no clock step since the last exchange.
     fn offset(&self, now_unix_micros: u64) -> Option<ClockOffset> {
-        let is_telling = |left: &Left| {
-            left.exchanges >= FEWEST || left.low > BEHIND_MICROS || left.low.max(left.high) < -JUMP_MICROS
+        let is_telling = |left: &Intersection| {
+            left.exchanges >= MIN_SAMPLES
+                || left.low > BEHIND_MICROS
+                || left.low.max(left.high) < -JUMP_MICROS
         };
-        let left = self.left(now_unix_micros).filter(is_telling)?;
+        let left = self.intersection(now_unix_micros).filter(is_telling)?;
         let error_micros = left.half().unsigned_abs().saturating_add(left.round_trip / 2);
         Some(ClockOffset { ahead_micros: left.middle().saturating_neg(), error_micros })
     }
 
-    /// When to ask next, at `now` or within a second after it: so that the answer is made when the node's second should change.
+    /// Returns when to send the next request, within a second, so that it is handled just as the node's
+    /// second should change.
     pub(crate) fn next_sample_time(&self, now_unix_micros: u64) -> u64 {
-        let Some(left) = self.left(now_unix_micros) else { return now_unix_micros };
+        let Some(left) = self.intersection(now_unix_micros) else { return now_unix_micros };
         let travel = micros(left.round_trip / 2);
         let theirs = micros(now_unix_micros).saturating_add(left.middle()).saturating_add(travel);
         let into_second = theirs.rem_euclid(SECOND_MICROS);
@@ -207,7 +215,8 @@ mod tests {
 
     const START: u64 = 1_700_000_000_000_000;
 
-    /// A node whose clock is ahead of ours, that answers after `travel` there and `travel` back, with a date that is a little old.
+    /// A node whose clock is ahead of ours, that answers after `travel` there and `travel` back, with a date
+    /// that is a little old.
     #[derive(Clone, Copy)]
     struct Node {
         ahead_micros: i64,

@@ -1,8 +1,9 @@
-//! What can go wrong, and whose fault it is.
+//! The error types of this crate.
 //!
-//! Three kinds, by who must act. [`SettingsError`]: the configuration cannot be used, fix it. [`ChainError`]: a beacon node is
-//! on another chain than this node is set up for or has worked on before; an operator must decide, and it is the only kind that
-//! ends the process. [`BeaconError`]: one call failed on every node; the node degrades and tries again.
+//! There are three, by who must act. [`SettingsError`]: the configuration is invalid. [`ChainError`]: a
+//! beacon node is on a different chain than this node is configured for or has used before; an operator must
+//! decide, and it is the only kind that ends the process. [`BeaconError`]: one call failed on every beacon
+//! node; the node degrades and retries.
 
 use crate::http::call::Call;
 use std::fmt;
@@ -15,12 +16,12 @@ pub(crate) type Result<T, E = BeaconError> = std::result::Result<T, E>;
 /// The configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
-    /// No address at all.
+    /// No URL is set.
     #[error(
         "no beacon node is configured: set beacon.urls to at least one address such as http://127.0.0.1:5052"
     )]
     NoUrls,
-    /// An address that is not one. The text is not repeated, as it may hold a password.
+    /// An invalid URL. The message omits it, as it may hold a password.
     #[error("beacon.urls[{position}] is not an http or https address: {why}")]
     BadUrl {
         /// Position in the list, from 0.
@@ -28,22 +29,22 @@ pub enum SettingsError {
         /// The parser's reason.
         why: &'static str,
     },
-    /// More addresses than the bound.
+    /// More URLs than the limit.
     #[error("beacon.urls has {given} addresses, at most {limit} are supported: remove some")]
     TooManyUrls {
-        /// How many there are.
+        /// Number of URLs.
         given: usize,
-        /// The bound.
+        /// The limit.
         limit: usize,
     },
-    /// An agreement that no number of answers can reach, or that needs none.
+    /// `beacon.agreement` is 0, or more than the number of beacon nodes.
     #[error(
         "beacon.agreement is {needed}, but beacon.urls has {nodes} distinct nodes: it must be between 1 and that number"
     )]
     Agreement {
-        /// How many nodes are to agree.
+        /// The configured agreement.
         needed: usize,
-        /// How many there are.
+        /// Distinct nodes.
         nodes: usize,
     },
     /// The HTTP client could not be built.
@@ -51,10 +52,10 @@ pub enum SettingsError {
     Client(String),
 }
 
-/// A beacon node is on another chain than it should be. Exit class: an operator must decide.
+/// A beacon node is on the wrong chain. This ends the process: an operator must decide.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
-    /// Another genesis than the one this data folder was used with.
+    /// The genesis differs from that of the data directory.
     #[error(
         "beacon node {node} has a different genesis: genesis validators root is {found}, the data directory expects {expected}. \
          Point beacon.urls at a node of the right network, or use another data_dir for this one"
@@ -62,12 +63,12 @@ pub enum ChainError {
     AnotherGenesis {
         /// The node.
         node: NodeName,
-        /// What it reports.
+        /// Reported root.
         found: Root,
-        /// What was stored or configured.
+        /// The stored or configured root.
         expected: Root,
     },
-    /// Another preset than the network's.
+    /// The preset is not the network's.
     #[error(
         "beacon node {node} runs the {found} preset, expected {expected}. Point beacon.urls at a node of \
          the right network, or correct `preset` in the network file"
@@ -75,12 +76,12 @@ pub enum ChainError {
     AnotherPreset {
         /// The node.
         node: NodeName,
-        /// What it reports.
+        /// Reported preset.
         found: PresetName,
-        /// What is configured.
+        /// Configured preset.
         expected: PresetName,
     },
-    /// Another slot length than the network's.
+    /// The slot length is not the network's.
     #[error(
         "beacon node {node} has a slot time of {found} s, expected {expected} s. Point beacon.urls at a node of the \
          right network, or correct `seconds_per_slot` in the network file"
@@ -88,12 +89,12 @@ pub enum ChainError {
     AnotherSlotLength {
         /// The node.
         node: NodeName,
-        /// What it reports, in seconds.
+        /// Reported length, in seconds.
         found: u64,
-        /// What is configured, in seconds.
+        /// Configured length, in seconds.
         expected: u64,
     },
-    /// Another execution chain than the network's.
+    /// The execution chain is not the network's.
     #[error(
         "beacon node {node} has chain id {found} (DEPOSIT_CHAIN_ID), expected {expected}. \
          Point beacon.urls at a node of the right network, or correct `chain_id` in the network file"
@@ -101,12 +102,12 @@ pub enum ChainError {
     AnotherExecutionChain {
         /// The node.
         node: NodeName,
-        /// What it reports.
+        /// Reported ID.
         found: u64,
-        /// What is configured.
+        /// Configured ID.
         expected: u64,
     },
-    /// A node that was on our chain now serves another one: it was set up anew behind the same address.
+    /// A beacon node that was on our chain now serves another: it was set up anew behind the same URL.
     #[error(
         "beacon node {node} changed chains since this node started: {what} was {before} and is now {now}. Switch it back; if the change \
          is intended, restart this node with a new data_dir"
@@ -133,26 +134,26 @@ pub enum ChainError {
         second: NodeName,
         /// Which field.
         what: &'static str,
-        /// Its value at the first.
+        /// The first node's value.
         first_value: String,
-        /// Its value at the second.
+        /// The second node's value.
         second_value: String,
     },
 }
 
-/// Why one request to one node gave no usable answer.
+/// Why one request to one beacon node failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// The budget of the call ended first.
+    /// The call's time budget ran out.
     #[error("request timed out")]
     Timeout,
     /// No connection: refused, unreachable, or a failed handshake.
     #[error("no connection ({0})")]
     Connect(String),
-    /// The connection broke before the answer was complete.
+    /// The connection broke during the request or response.
     #[error("connection lost ({0})")]
     Broken(String),
-    /// The node refused: it is at fault (5xx), or the request is (4xx).
+    /// An error status: the node's fault (5xx), or the request's (4xx).
     #[error("HTTP {status}: {message}")]
     Status {
         /// HTTP status code.
@@ -162,83 +163,84 @@ pub enum CallError {
         /// Which items of a batch failed, when the node says so. The others were accepted.
         failures: Vec<ItemFailure>,
     },
-    /// The answer is larger than any honest one.
+    /// The response exceeds the size limit.
     #[error("response too large: over {limit} bytes")]
     TooLarge {
         /// The bound, in bytes.
         limit: usize,
     },
-    /// The answer is not what the Beacon API says it should be.
+    /// The response does not conform to the Beacon API.
     #[error("invalid response: {0}")]
     Malformed(String),
-    /// The answer is sound, but fewer nodes than must agree have these checkpoints.
+    /// The attestation data is valid, but too few nodes share its checkpoints.
     #[error(
         "too few beacon nodes agree on the checkpoints (source epoch {}, target epoch {} {}): {voices} agree, {needed} required",
         .source_checkpoint.epoch, .target.epoch, .target.root
     )]
     Outvoted {
-        /// What the node takes for justified.
+        /// The node's justified checkpoint.
         source_checkpoint: Checkpoint,
-        /// What it takes for the block of the epoch's first slot.
+        /// The beacon node's target checkpoint.
         target: Checkpoint,
-        /// Nodes with these checkpoints, this one among them.
+        /// Number of nodes with these checkpoints.
         voices: usize,
         /// Nodes that must agree (`beacon.agreement`).
         needed: usize,
     },
-    /// The answer is sound, but fewer nodes than must agree have this justified or finalized checkpoint.
+    /// The response is valid, but too few beacon nodes share its justified or finalized checkpoint.
     #[error(
         "too few beacon nodes agree on the checkpoint for epoch {epoch}: {voices} agree, {needed} required"
     )]
     Disputed {
         /// The epoch of the checkpoint.
         epoch: Epoch,
-        /// Nodes with this checkpoint, this one among them.
+        /// Number of nodes with this checkpoint.
         voices: usize,
         /// Nodes that must agree (`beacon.agreement`).
         needed: usize,
     },
-    /// The node has told a later justified epoch than the others have now.
+    /// The node once reported a later justified epoch than the others now.
     #[error(
         "justified epoch mismatch: this beacon node last reported {epoch}, the others are lower. If it was wrong, remove it from beacon.urls"
     )]
     ToldLater {
-        /// Its last word.
+        /// That epoch.
         epoch: Epoch,
     },
-    /// The first of the configured nodes has not told the justified epoch, and the others tell an old one.
+    /// The first configured beacon node has reported no justified epoch, and the others report an old one.
     #[error(
         "no justified epoch yet from the first node in beacon.urls: fix that node, or list a healthy one first"
     )]
     FirstUntold,
-    /// The node's head is not verified, so its word does not count.
+    /// The node's head is unverified, so its response is ignored.
     #[error("optimistic head: not yet verified by the execution client")]
     Optimistic,
-    /// The answer names a block that is not verified.
+    /// The response names an unverified block.
     #[error("response refers to optimistic block {block}: not verified by any execution client")]
     Unverified {
         /// The block.
         block: Root,
     },
-    /// The answer is sound, but rests on an older block than another node has.
+    /// The response is valid, but another beacon node has a newer block.
     #[error("is behind: another beacon node has a newer block")]
     Behind,
     /// The node follows another branch than the chosen one.
     #[error("is on another branch than the node before it in beacon.urls")]
     OtherBranch,
-    /// The node was not asked, since it could not agree with the others yet.
+    /// The node was not asked, as it lacks the epoch's target block.
     #[error("has not imported the first block of the epoch yet")]
     LacksTarget,
-    /// As many requests as allowed are already under way at this node.
+    /// The limit on concurrent requests to this node is reached.
     #[error("too many requests in flight")]
     Busy,
-    /// The node was lost and came back on another chain; its condition says which.
+    /// The node reconnected on a different chain; its status has the details.
     #[error("on a different chain after reconnecting")]
     AnotherChain,
 }
 
 impl CallError {
-    /// Whether the node, rather than the request, is at fault. A node at fault is asked later than its equals.
+    /// Whether the node, rather than the request, is at fault. A node at fault is asked later than its
+    /// equals.
     #[must_use]
     pub const fn blames_node(&self) -> bool {
         match self {
@@ -254,41 +256,43 @@ impl CallError {
         }
     }
 
-    /// Whether there is no such thing (404).
+    /// Whether the status is 404.
     #[must_use]
     pub const fn is_not_found(&self) -> bool {
         matches!(self, Self::Status { status: 404, .. })
     }
 
-    /// Whether the node does not know the call in this form, or not any more.
+    /// Whether the beacon node lacks this endpoint, or this version of it.
     #[must_use]
     pub(crate) const fn is_unknown_call(&self) -> bool {
         matches!(self, Self::Status { status: 404 | 405 | 410 | 501, .. })
     }
 
-    /// Whether a gateway or a rate limit answered in the node's place: the same request may be taken in a moment.
-    pub(crate) const fn is_hiccup(&self) -> bool {
+    /// Whether the error came from a gateway or a rate limit, so that a prompt retry may succeed.
+    pub(crate) const fn is_gateway_error(&self) -> bool {
         matches!(self, Self::Status { status: 408 | 425 | 429 | 502 | 504, .. })
     }
 
-    /// Whether the request is at fault, so that the same one would get the same answer.
+    /// Whether the request is at fault, so that a retry would fail the same way.
     pub(crate) const fn is_final(&self) -> bool {
-        matches!(self, Self::Status { status: 300..=499 | 501, .. }) && !self.is_hiccup()
+        matches!(self, Self::Status { status: 300..=499 | 501, .. }) && !self.is_gateway_error()
     }
 
-    /// Whether the request was not looked at, for its address or login. A proxy answers so while its node restarts.
-    pub(crate) const fn is_turned_away(&self) -> bool {
+    /// Whether the request was rejected unread, for its URL or login. A proxy does this while its node
+    /// restarts.
+    pub(crate) const fn is_rejected_unread(&self) -> bool {
         self.is_final() && !matches!(self, Self::Status { status: 400 | 413 | 415 | 422, .. })
     }
 
-    /// Whether the node refused, with one of these words in its reason. Give them in lower case.
+    /// Whether this is an error status whose message has any of the lower-case `words`.
     pub(crate) fn mentions(&self, words: &[&str]) -> bool {
         let Self::Status { message, .. } = self else { return false };
         let message = message.to_lowercase();
         words.iter().any(|word| message.contains(word))
     }
 
-    /// Whether a node says that it has no relay. The API has no status for that: clients answer 400 or 500, each in its own words.
+    /// Whether the beacon node reports having no relay. The API has no status for that: clients send 400 or
+    /// 500 with varied text.
     pub(crate) fn says_no_relay(&self) -> bool {
         const NONE: &[&str] = &[
             "not configured",
@@ -302,46 +306,48 @@ impl CallError {
         self.mentions(&["builder", "relay"]) && self.mentions(NONE)
     }
 
-    /// Whether this answer to a registration means that the node takes none at all.
+    /// Whether this error means that the node accepts no registrations at all.
     pub(crate) fn takes_no_registrations(&self) -> bool {
         self.says_no_relay() || self.is_unknown_call()
     }
 
-    /// Whether this answer to registrations comes from a relay that has looked at them: it has taken some, or does not know a validator.
+    /// Whether this error shows that a relay processed the registrations: it accepted some, or does not know
+    /// a validator.
     pub(crate) fn is_about_some_registrations(&self) -> bool {
         matches!(self, Self::Status { failures, .. } if !failures.is_empty())
             || self.mentions(&["not a known validator", "not an active validator", "unknown validator"])
     }
 
-    /// Whether this answer to registrations, by a node that is at work, means that they do not reach a relay. Some clients pass its failure on as 400.
+    /// Whether this error, from a healthy beacon node, means that registrations do not reach a relay. Some
+    /// clients report that as 400.
     pub(crate) fn blames_relay(&self) -> bool {
         matches!(self, Self::Timeout | Self::Status { status: 500 | 502 | 504, .. })
-            || !self.is_unknown_call() && (self.is_turned_away() || self.mentions(&["relay", "builder"]))
+            || !self.is_unknown_call() && (self.is_rejected_unread() || self.mentions(&["relay", "builder"]))
     }
 
-    /// An answer that a decoder refused.
+    /// Wraps a response decoding error.
     pub(crate) fn malformed(error: impl fmt::Display) -> Self {
         Self::Malformed(error.to_string())
     }
 
-    /// A block in SSZ that cannot be decoded without this header.
+    /// The error for an SSZ block that lacks a required header.
     pub(crate) fn missing_header(name: &str) -> Self {
         Self::Malformed(format!("SSZ block without the {name} header"))
     }
 
-    /// That there is no such thing, where a node says it otherwise than with 404.
+    /// Builds a 404 error, for a node that signals "not found" in another way.
     pub(crate) fn not_found(message: &str) -> Self {
         Self::Status { status: 404, message: message.to_owned(), failures: Vec::new() }
     }
 
-    /// Whether the node does not take a body in SSZ: it says 415, or has tried to read it as JSON.
+    /// Whether the beacon node rejects an SSZ body: it returns 415, or tried to parse it as JSON.
     #[must_use]
     pub fn is_unsupported_encoding(&self) -> bool {
         matches!(self, Self::Status { status: 406 | 415 | 501, .. })
             || self.is_final() && self.mentions(&["json", "content-type", "content type", "media type"])
     }
 
-    /// Whether the request may never have arrived whole, so that sending the same bytes again is sensible.
+    /// Whether the connection failed: the request may not have arrived, so resending it makes sense.
     #[must_use]
     pub const fn is_transport(&self) -> bool {
         match self {
@@ -390,7 +396,7 @@ pub enum BeaconError {
     AllFailed {
         /// The kind of call.
         call: Call,
-        /// What the call was allowed to cost.
+        /// The call's total timeout.
         budget: Duration,
         /// Every node asked, in order, with its failure.
         attempts: Vec<(NodeName, CallError)>,
@@ -406,12 +412,12 @@ pub enum BeaconError {
 }
 
 impl BeaconError {
-    /// Whether every node that was asked said that there is no such thing (404): nothing collected, or no such block.
+    /// Whether every beacon node asked returned 404: nothing collected, or no such block.
     #[must_use]
     pub fn is_not_found(&self) -> bool {
         match self {
             Self::AllFailed { attempts, .. } => {
-                // An optimistic node is not asked, and what another branch has is not there for us.
+                // Optimistic nodes and nodes on another branch do not count either way.
                 let has_no_word =
                     |error: &CallError| matches!(error, CallError::Optimistic | CallError::OtherBranch);
                 self.is_not_found_somewhere()
@@ -427,48 +433,50 @@ impl BeaconError {
         attempts.iter().map(|(_, error)| error)
     }
 
-    /// Whether some node was asked, and all that were failed in this way.
-    fn is_everywhere(&self, test: impl Fn(&CallError) -> bool) -> bool {
+    /// Whether at least one node was asked, and all failures pass `test`.
+    fn all_failures_are(&self, test: impl Fn(&CallError) -> bool) -> bool {
         self.failures().next().is_some() && self.failures().all(test)
     }
 
-    /// Whether every node that was asked does not know the call.
+    /// Whether every node that was asked lacks the endpoint.
     pub(crate) fn is_unknown_call(&self) -> bool {
-        self.is_everywhere(CallError::is_unknown_call)
+        self.all_failures_are(CallError::is_unknown_call)
     }
 
-    /// Whether some node looked at what was submitted, and said no. One that is syncing, or a gateway before it, has not.
+    /// Whether some beacon node examined the submission and rejected it. A syncing node or a gateway does not
+    /// count.
     #[must_use]
     pub fn is_refused(&self) -> bool {
         let Self::AllFailed { call, .. } = self else { return false };
         self.failures().any(|error| {
-            error.is_final() && !(call.is_itemwise() && error.is_turned_away())
+            error.is_final() && !(call.is_itemwise() && error.is_rejected_unread())
                 || matches!(error, CallError::Malformed(_))
                 || call.is_refused_with_any_status() && matches!(error, CallError::Status { status: 500, .. })
         })
     }
 
-    /// Whether one item of a batch may be the cause: some node refused it, or stumbled over it (500).
+    /// Whether one item of a batch may be the cause: some node rejected the batch, or returned 500.
     #[must_use]
     pub fn may_be_about_one(&self) -> bool {
         self.is_refused()
             || self.failures().any(|error| matches!(error, CallError::Status { status: 500, .. }))
     }
 
-    /// Whether every node that was asked found fault with the request, so that it is of no use to make it again.
+    /// Whether every beacon node asked rejected the request as invalid, so that a retry is useless.
     #[must_use]
     pub fn is_final(&self) -> bool {
-        self.is_everywhere(CallError::is_final)
+        self.all_failures_are(CallError::is_final)
     }
 
-    /// Whether registrations were not taken because no node has a relay, as far as that is known of those that are down.
+    /// Whether registrations failed because no beacon node has a relay, as far as is known for those that are
+    /// down.
     #[must_use]
     pub fn is_without_relay(&self) -> bool {
         matches!(self, Self::AllFailed { call: Call::RegisterValidators, .. })
-            && self.is_everywhere(CallError::takes_no_registrations)
+            && self.all_failures_are(CallError::takes_no_registrations)
     }
 
-    /// Whether some node that was asked said that there is no such thing (404), whatever the others did.
+    /// Whether at least one beacon node returned 404, whatever the others did.
     #[must_use]
     pub fn is_not_found_somewhere(&self) -> bool {
         self.failures().any(CallError::is_not_found)
@@ -489,8 +497,8 @@ impl BeaconError {
     }
 }
 
-/// A beacon node as it may be shown: scheme, host and port of its address. Paths and passwords are left out, as hosted
-/// nodes carry their access tokens there.
+/// A beacon node's display name: the scheme, host and port of its URL. Paths and passwords are left out, as
+/// hosted nodes carry their access tokens there.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct NodeName(std::sync::Arc<str>);
 
@@ -512,7 +520,7 @@ impl fmt::Display for NodeName {
     }
 }
 
-/// The budget is named only where it ran out.
+/// Names the timeout only if it was hit.
 fn wanted(budget: &Duration, attempts: &[(NodeName, CallError)]) -> String {
     if attempts.iter().any(|(_, error)| matches!(error, CallError::Timeout | CallError::Busy)) {
         format!("an answer within {budget:?}")

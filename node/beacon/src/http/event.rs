@@ -1,4 +1,4 @@
-//! What a beacon node says unasked (`GET /eth/v1/events`), typed.
+//! Typed beacon node events (`GET /eth/v1/events`).
 
 use crate::http::error::NodeName;
 use crate::http::json::Data;
@@ -7,19 +7,19 @@ use crate::http::sse::Frame;
 use serde::Deserialize;
 use types::{Epoch, Root, Slot};
 
-/// The topics subscribed to, as they stand in the request. Nodes that have `head_v2` may give up `head`.
+/// The subscribed topics, as written in the request. Nodes that have `head_v2` may drop `head`.
 pub(crate) const TOPICS: &str = "head,head_v2,chain_reorg,finalized_checkpoint";
-/// Those of a node that does not know `head_v2`, and because of it refuses all, or tells nothing.
+/// Topics for a node without `head_v2`, which would reject the whole list or send nothing.
 pub(crate) const FORMER_TOPICS: &str = "head,chain_reorg,finalized_checkpoint";
 
-/// Which of the configured nodes; its position in `beacon.urls`.
+/// A beacon node's position in `beacon.urls`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct NodeId(pub usize);
 
-/// An event, with the node that told it first.
+/// An event, with the node that sent it first.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BeaconEvent {
-    /// Which node.
+    /// The sender.
     pub node: NodeId,
     /// Its name, for logs.
     pub name: NodeName,
@@ -36,7 +36,7 @@ pub enum EventKind {
     Head(Head),
     /// The head moved to another branch.
     Reorg(Reorg),
-    /// A checkpoint became final.
+    /// A newly final checkpoint.
     Finalized(Finalized),
 }
 
@@ -47,9 +47,9 @@ pub struct Head {
     pub slot: Slot,
     /// Its root.
     pub block: Root,
-    /// Whether it is the first head of its epoch.
+    /// Whether this is its epoch's first head.
     pub epoch_transition: bool,
-    /// Attester duties of this epoch depend on this block: when it changes, they must be fetched again.
+    /// This epoch's attester duties depend on this block, and must be refetched when it changes.
     pub previous_duty_dependent_root: Root,
     /// Attester duties of the next epoch depend on this block.
     pub current_duty_dependent_root: Root,
@@ -57,20 +57,20 @@ pub struct Head {
     pub execution_optimistic: bool,
 }
 
-/// The head moved to another branch.
+/// A chain reorg: the head moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reorg {
     /// Slot of the new head.
     pub slot: Slot,
-    /// How many slots were undone.
+    /// Reorg depth, in slots.
     pub depth: u64,
-    /// Root of the block that was the head.
+    /// Root of the previous head block.
     pub old_head_block: Root,
-    /// Root of the block that is.
+    /// Root of the new head.
     pub new_head_block: Root,
 }
 
-/// A checkpoint became final.
+/// A finalized checkpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Finalized {
     /// The epoch.
@@ -80,10 +80,10 @@ pub struct Finalized {
 }
 
 impl EventKind {
-    /// Reads a frame; `None` for a topic that was not asked for.
+    /// Parses an event; `None` for a topic not subscribed to.
     ///
     /// # Errors
-    /// The data is not what the Beacon API says.
+    /// The data violates the Beacon API.
     pub(crate) fn read(frame: &Frame) -> Result<Option<Self>, serde_json::Error> {
         let kind = match frame.event.as_str() {
             "head" => Self::Head(serde_json::from_str::<HeadJson>(&frame.data)?.into()),
@@ -98,7 +98,7 @@ impl EventKind {
     }
 }
 
-/// Whether a head event says in so many words that the block is not optimistic.
+/// Whether a head event explicitly says that the block is not optimistic.
 pub(crate) fn says_verified(frame: &Frame) -> bool {
     let Ok(event) = serde_json::from_str::<serde_json::Value>(&frame.data) else { return false };
     let flag = event.get("data").unwrap_or(&event).get("execution_optimistic");
@@ -130,7 +130,7 @@ impl From<HeadJson> for Head {
     }
 }
 
-/// Told once for a block, and from Gloas on again when its payload is there: the same head both times.
+/// A `head_v2` event. From Gloas on it is sent again, for the same head, when the payload arrives.
 #[derive(Deserialize)]
 struct HeadV2Json {
     slot: Quoted,

@@ -1,4 +1,4 @@
-//! Requests and answers in JSON, and answers that may come in SSZ instead.
+//! Encodes JSON requests, and decodes JSON and SSZ responses.
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use types::Decode;
 
-/// The envelope of most answers.
+/// A response's `data` wrapper.
 #[derive(Deserialize)]
 pub(crate) struct Data<T> {
     pub data: T,
@@ -20,7 +20,7 @@ pub(crate) struct Signed<T> {
     pub message: T,
 }
 
-/// Reads a JSON answer.
+/// Parses a JSON body.
 pub(crate) fn read_json<T: DeserializeOwned>(reply: &Reply) -> Result<T, CallError> {
     if reply.encoding != Encoding::Json {
         return Err(CallError::Malformed("got SSZ, requested JSON".into()));
@@ -28,7 +28,7 @@ pub(crate) fn read_json<T: DeserializeOwned>(reply: &Reply) -> Result<T, CallErr
     serde_json::from_slice(&reply.body).map_err(CallError::malformed)
 }
 
-/// Reads an SSZ answer.
+/// Parses an SSZ body.
 pub(crate) fn read_ssz<T: Decode>(reply: &Reply) -> Result<T, CallError> {
     T::from_ssz_bytes(&reply.body).map_err(|error| CallError::Malformed(format!("not valid SSZ: {error:?}")))
 }
@@ -41,7 +41,7 @@ pub(crate) fn read_object<T: Decode + DeserializeOwned>(reply: &Reply) -> Result
     }
 }
 
-/// The body of a request.
+/// Encodes a JSON body.
 pub(crate) fn encode<T: Serialize + ?Sized>(call: Call, value: &T) -> Result<Bytes> {
     serde_json::to_vec(value).map(Bytes::from).map_err(|_| unencodable(call))
 }

@@ -1,10 +1,11 @@
-//! Integers as the Beacon API writes them: decimal, in quotation marks. Bare numbers are read too, as some nodes send them.
+//! Integers as the Beacon API writes them: quoted decimal strings. Bare numbers are accepted too, as some
+//! nodes send them.
 
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 
-/// An unsigned integer in quotation marks.
+/// An unsigned integer as a JSON string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Quoted(pub u64);
 

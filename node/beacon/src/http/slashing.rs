@@ -1,4 +1,5 @@
-//! Slashings as beacon nodes tell of them, in events and in blocks of every fork. Their signatures are not checked here.
+//! Parses slashings from beacon node events and from blocks of every fork. Their signatures are not checked
+//! here.
 
 use crate::http::json::Data;
 use crate::http::sse::Frame;
@@ -6,12 +7,12 @@ use types::beacon::block::operations::{AttesterSlashingElectra, ProposerSlashing
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{Mainnet, SignatureBytes, ValidatorIndex};
 
-/// The topics, as they stand in the request.
+/// Event topics, as written in the request.
 pub(crate) const SLASHING_TOPICS: &str = "attester_slashing,proposer_slashing";
-/// The longest event, in bytes. Each of two attestations may name 131,072 validators, in eleven bytes each.
+/// Maximum event size, in bytes. Each of two attestations may list 131,072 validators, at 11 bytes each.
 pub(crate) const MAX_SLASHING_FRAME: usize = 4 << 20;
 
-/// What validators can be slashed for.
+/// A message that can be slashable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Slashable {
     /// An attestation.
@@ -23,20 +24,21 @@ pub enum Slashable {
 /// One of the two messages of a slashing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedMessage {
-    /// Who is said to have signed it, ascending.
+    /// The claimed signers, in ascending order.
     pub signers: Vec<ValidatorIndex>,
     /// What was signed.
     pub message: Slashable,
-    /// The sum of their signatures.
+    /// The aggregate signature.
     pub signature: SignatureBytes,
 }
 
-/// Two messages that no validator may both sign (consensus-specs, `process_attester_slashing` and `process_proposer_slashing`).
+/// Two messages that no validator may both sign (consensus-specs, `process_attester_slashing` and
+/// `process_proposer_slashing`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Slashing([SignedMessage; 2]);
 
 impl Slashing {
-    /// `None` unless the two contradict each other.
+    /// `None` unless the pair is slashable.
     #[must_use]
     pub fn new(messages: [SignedMessage; 2]) -> Option<Self> {
         let surrounds = |outer: &AttestationData, inner: &AttestationData| {
@@ -62,7 +64,7 @@ impl Slashing {
         &self.0
     }
 
-    /// The validators that are named in both. One that is named in only one has done nothing wrong.
+    /// The validators that signed both messages. One that signed only one has done nothing wrong.
     pub fn offenders(&self) -> impl Iterator<Item = ValidatorIndex> {
         let [first, second] = &self.0;
         first.signers.iter().copied().filter(|index| second.signers.binary_search(index).is_ok())
@@ -76,10 +78,10 @@ impl Slashing {
         }))
     }
 
-    /// Reads an event; `None` for another topic, and for a pair that is no offence.
+    /// Parses an event; `None` for another topic, or a pair that is not slashable.
     ///
     /// # Errors
-    /// The data is not what the Beacon API says.
+    /// The data violates the Beacon API.
     pub(crate) fn read(frame: &Frame) -> Result<Option<Self>, serde_json::Error> {
         Ok(match frame.event.as_str() {
             // The JSON is the same in every fork and preset, and this type has the widest bounds.
@@ -105,7 +107,7 @@ macro_rules! of_attestations {
 }
 pub(crate) use of_attestations;
 
-/// Newer topics wrap their object in `data`, beside its fork.
+/// Parses an event that is bare, or wrapped in `data`.
 fn bare_or_versioned<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, serde_json::Error> {
     serde_json::from_str(text)
         .or_else(|bare| serde_json::from_str::<Data<T>>(text).map(|wrapped| wrapped.data).map_err(|_| bare))

@@ -1,10 +1,11 @@
 //! Server-sent events, byte by byte (WHATWG HTML, "Interpreting an event stream").
 //!
-//! The parser takes chunks as they come off the socket, each with the moment it was read, and gives whole frames back, each
-//! with the moment of its own first byte: a duty's latency is counted from there, not from the end of the frame. Only `event`
-//! and `data` fields matter to the Beacon API; the others are skipped. A frame longer than the parser's bound ends the stream.
+//! The parser takes chunks as they come off the socket, each with the moment it was read, and gives whole
+//! frames back, each with the moment of its own first byte: a duty's latency is counted from there, not from
+//! the end of the frame. Only `event` and `data` fields matter to the Beacon API; the others are skipped. A
+//! frame longer than the parser's bound ends the stream.
 
-/// The longest frame that is read by default, in bytes. A head event has about 500.
+/// Default frame size limit, in bytes. A head event has about 500.
 pub const MAX_FRAME: usize = 64 * 1024;
 
 /// One event as it was sent.
@@ -21,12 +22,12 @@ pub struct Frame {
 /// The stream cannot be read further.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SseError {
-    /// A frame over this bound.
+    /// An oversized frame.
     #[error("an event is longer than {0} bytes")]
     FrameTooLong(usize),
 }
 
-/// The state between two chunks.
+/// An incremental SSE parser.
 #[derive(Debug)]
 pub struct Parser {
     max_frame: usize,
@@ -44,15 +45,15 @@ impl Default for Parser {
 }
 
 impl Parser {
-    /// For frames of at most so many bytes.
+    /// Limits frames to `max_frame` bytes.
     #[must_use]
     pub fn bounded(max_frame: usize) -> Self {
         let (line, event, data) = (Vec::new(), String::new(), String::new());
         Self { max_frame, line, event, data, started: None, after_carriage_return: false }
     }
 
-    /// Reads a chunk that came off the socket at `read_at` (microseconds since the Unix epoch); whole frames are appended to
-    /// `out`.
+    /// Reads a chunk that came off the socket at `read_at` (microseconds since the Unix epoch); whole frames
+    /// are appended to `out`.
     ///
     /// # Errors
     /// [`SseError::FrameTooLong`]: close the stream.

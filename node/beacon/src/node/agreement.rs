@@ -1,13 +1,14 @@
-//! Which chain this process is on, and whether a node is on it too.
+//! Determines our chain, and checks that each beacon node is on it.
 //!
-//! What is configured or was stored at an earlier start is held against every node. Where nothing is known, the first node that
-//! answers settles the chain and the others must agree with it in genesis, preset and slot length. Forks are no matter of identity, as nodes are
-//! upgraded one after the other: what is wrong about them is told by `forks`. Of the nodes that answer at the start, one that has
-//! scheduled a further fork gives the schedule, whichever answered first.
+//! Every beacon node is checked against the configuration and the values stored by an earlier run. If nothing
+//! is known, the first node to respond defines the chain, and the others must match its genesis, preset and
+//! slot length. Forks are not compared here, as nodes are upgraded one at a time: `forks` reports those
+//! problems. At startup, the fork schedule comes from a node that has scheduled a further fork, whichever
+//! responded first.
 
 use crate::http::error::{ChainError, NodeName};
 use crate::http::event::NodeId;
-use crate::node::chain::Reported;
+use crate::node::chain::ReportedChain;
 use crate::node::forks;
 use common::sync::Mutex;
 use std::collections::BTreeSet;
@@ -16,21 +17,22 @@ use tokio::sync::watch;
 use types::rules::BeaconSpec;
 use types::{NetworkRules, PresetName, Root};
 
-/// What a node must agree with; `None` where nothing is known yet.
+/// The chain that a beacon node must be on; `None` if unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Expectations {
     /// The configured network's preset.
     pub preset: Option<PresetName>,
     /// The configured network's slot length, in seconds.
     pub seconds_per_slot: Option<u64>,
-    /// The configured network's execution chain, held against `DEPOSIT_CHAIN_ID` where a node tells it.
+    /// The network's execution chain ID, compared with `DEPOSIT_CHAIN_ID` if a beacon node reports it.
     pub chain_id: Option<u64>,
-    /// The genesis validators root that was stored at an earlier start.
+    /// The genesis validators root stored by an earlier run.
     pub genesis_validators_root: Option<Root>,
 }
 
 impl Expectations {
-    /// What a node of this network must say, with the genesis validators root of an earlier start if there was one.
+    /// Builds the expectations for a network, with the genesis validators root stored by an earlier run, if
+    /// any.
     #[must_use]
     pub fn of(network: &NetworkRules, genesis_validators_root: Option<Root>) -> Self {
         Self {
@@ -42,7 +44,7 @@ impl Expectations {
     }
 }
 
-/// The chain, once known, and who said so.
+/// Tracks which chain we are on.
 #[derive(Debug)]
 pub(crate) struct Agreement {
     pub expected: Expectations,
@@ -53,7 +55,7 @@ pub(crate) struct Agreement {
 
 #[derive(Debug, Default)]
 struct State {
-    settled: Option<(NodeName, Reported)>,
+    settled: Option<(NodeName, ReportedChain)>,
     refused: Option<ChainError>,
     attempted: BTreeSet<NodeId>,
 }
@@ -63,18 +65,18 @@ impl Agreement {
         Self { expected, nodes, state: Mutex::new(State::default()), changed: watch::Sender::new(0) }
     }
 
-    /// Holds what a node reports against what is known; the first one that passes settles the chain.
-    pub fn judge(&self, node: &NodeName, reported: &Reported) -> Result<(), ChainError> {
+    /// Checks a beacon node's chain against ours. The first node that passes defines our chain.
+    pub fn check_chain(&self, node: &NodeName, reported: &ReportedChain) -> Result<(), ChainError> {
         let mut state = self.state.lock();
         let verdict = self.meets_expectations(node, reported).and_then(|()| match &state.settled {
-            Some((first, known)) => agrees(first, known, node, reported),
+            Some((first, known)) => check_same_chain(first, known, node, reported),
             None => Ok(()),
         });
         match &verdict {
             Ok(()) => {
                 let is_starting = state.attempted.len() < self.nodes;
-                let knows_more = |(_, known): &(NodeName, Reported)| {
-                    is_starting && forks::lack(reported, &known.forks).is_some()
+                let knows_more = |(_, known): &(NodeName, ReportedChain)| {
+                    is_starting && forks::missing_fork(reported, &known.forks).is_some()
                 };
                 if state.settled.as_ref().is_none_or(knows_more) {
                     state.settled = Some((node.clone(), reported.clone()));
@@ -88,30 +90,31 @@ impl Agreement {
         verdict
     }
 
-    /// The chain, if a node has settled it.
+    /// The chain's spec, once it is known.
     pub fn spec(&self) -> Option<Arc<BeaconSpec>> {
         self.state.lock().settled.as_ref().map(|(_, reported)| Arc::clone(&reported.spec))
     }
 
-    /// What was said when the chain was settled: this process runs by it.
-    pub fn settled(&self) -> Option<Reported> {
+    /// The report that defined our chain, which this process runs by.
+    pub fn settled(&self) -> Option<ReportedChain> {
         self.state.lock().settled.as_ref().map(|(_, reported)| reported.clone())
     }
 
-    /// A node was probed, whatever came of it.
+    /// Records a probe, successful or not.
     pub fn note_attempt(&self, node: NodeId) {
         let is_first = self.state.lock().attempted.insert(node);
-        // Whoever still waits for the chain hears of each further round too.
+        // Tasks still waiting for the chain are woken by later probes too.
         if is_first || self.changed.receiver_count() > 0 {
             self.changed.send_modify(|count| *count = count.wrapping_add(1));
         }
     }
 
-    /// Waits until every node was looked at once and one of them settled the chain. With no node reachable it waits on.
+    /// Waits until every beacon node was probed once and the chain is known; indefinitely if none is
+    /// reachable.
     ///
     /// # Errors
-    /// Every node that answered is on another chain and `may_give_up` returns `true`, or two of them contradict each other and nothing
-    /// stored says which is right.
+    /// Every node that answered is on another chain and `may_give_up` returns `true`, or two of them
+    /// contradict each other and nothing stored says which is right.
     pub async fn wait(&self, may_give_up: impl Fn() -> bool) -> Result<Arc<BeaconSpec>, ChainError> {
         let mut changed = self.changed.subscribe();
         loop {
@@ -134,7 +137,7 @@ impl Agreement {
             (Some(_), Some(error @ ChainError::NodesDisagree { .. })) if !self.root_is_known() => {
                 Some(Err(error.clone()))
             }
-            // The wrong node is left out and stays visible in the status.
+            // The wrong node is excluded, but still shown in the status.
             (Some((_, reported)), Some(_)) => Some(Ok(Arc::clone(&reported.spec))),
             (None, Some(error)) => may_give_up.then(|| Err(error.clone())),
         }
@@ -144,7 +147,7 @@ impl Agreement {
         self.expected.genesis_validators_root.is_some()
     }
 
-    fn meets_expectations(&self, node: &NodeName, reported: &Reported) -> Result<(), ChainError> {
+    fn meets_expectations(&self, node: &NodeName, reported: &ReportedChain) -> Result<(), ChainError> {
         let node = node.clone();
         if let Some(expected) = self.expected.preset.filter(|preset| *preset != reported.spec.preset) {
             return Err(ChainError::AnotherPreset { node, found: reported.spec.preset, expected });
@@ -167,8 +170,13 @@ impl Agreement {
     }
 }
 
-/// Compares a node's chain with the settled one.
-fn agrees(first: &NodeName, known: &Reported, second: &NodeName, other: &Reported) -> Result<(), ChainError> {
+/// Compares a beacon node's chain with ours.
+fn check_same_chain(
+    first: &NodeName,
+    known: &ReportedChain,
+    second: &NodeName,
+    other: &ReportedChain,
+) -> Result<(), ChainError> {
     let differ = |what, a: String, b: String| {
         if a == b {
             return Ok(());

@@ -1,6 +1,7 @@
-//! What chain a node is on, in its own words (genesis and configuration).
+//! Reads the genesis and configuration that a beacon node reports.
 //!
-//! Sources: beacon-APIs `getGenesis`, `getSpec`. What the words mean, and which must be there, is [`BeaconSpec`]'s.
+//! Sources: beacon-APIs `getGenesis`, `getSpec`. [`BeaconSpec`] interprets the keys and says which are
+//! required.
 
 use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
@@ -13,16 +14,16 @@ use std::sync::Arc;
 use types::Slot;
 use types::rules::{BeaconGenesis, BeaconSpec, GasLimitSchedule};
 
-/// Everything a node says about its chain.
+/// The chain that a beacon node reports.
 #[derive(Debug, Clone)]
-pub(crate) struct Reported {
-    /// What it amounts to.
+pub(crate) struct ReportedChain {
+    /// The parsed spec.
     pub spec: Arc<BeaconSpec>,
-    /// Every fork that it has scheduled, those that this program does not know among them.
+    /// Every scheduled fork, including those that this program does not know.
     pub forks: Arc<Schedule>,
 }
 
-impl Reported {
+impl ReportedChain {
     /// # Errors
     /// [`CallError::Malformed`] when the configuration is incomplete or contradicts itself.
     pub fn new(config: &BTreeMap<String, String>, genesis: BeaconGenesis) -> Result<Self, CallError> {
@@ -32,7 +33,7 @@ impl Reported {
     }
 }
 
-/// The slot that our clock shows.
+/// The current slot by our clock.
 pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
     let seconds = unix_seconds().saturating_sub(spec.genesis.genesis_time);
     Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
@@ -56,7 +57,7 @@ pub(crate) fn read_genesis(reply: &Reply) -> Result<BeaconGenesis, CallError> {
     Ok(read_json::<Data<BeaconGenesis>>(reply)?.data)
 }
 
-/// The configuration as key and text. Of the few values that are tables only the gas limits matter here; they stay JSON.
+/// Parses the configuration into strings by key. Of the tables, only the gas limit schedule is kept, as JSON.
 pub(crate) fn read_config(reply: &Reply) -> Result<BTreeMap<String, String>, CallError> {
     let Data { data } = read_json::<Data<BTreeMap<String, Value>>>(reply)?;
     let mut config: BTreeMap<String, String> = data
@@ -68,7 +69,7 @@ pub(crate) fn read_config(reply: &Reply) -> Result<BTreeMap<String, String>, Cal
             Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
         })
         .collect();
-    // The key's successor (consensus-specs, 2025), for nodes that have dropped the old one.
+    // Fall back to its successor (consensus-specs, 2025), for nodes that dropped this key.
     if !config.contains_key("SECONDS_PER_SLOT") {
         let millis = config.get("SLOT_DURATION_MS").and_then(|text| text.parse::<u64>().ok());
         if let Some(seconds) = millis.filter(|millis| millis % 1_000 == 0).map(|millis| millis / 1_000) {
@@ -90,8 +91,8 @@ mod tests {
         Reply { encoding: Encoding::Json, body: body.into(), ..Reply::default() }
     }
 
-    fn reported(config: &BTreeMap<String, String>) -> Result<Reported, CallError> {
-        Reported::new(config, read_genesis(&json(GENESIS)).unwrap())
+    fn reported(config: &BTreeMap<String, String>) -> Result<ReportedChain, CallError> {
+        ReportedChain::new(config, read_genesis(&json(GENESIS)).unwrap())
     }
 
     #[test]

@@ -1,9 +1,10 @@
-//! The forks that the beacon nodes have scheduled, held against those that this program knows.
+//! Compares the beacon nodes' scheduled forks with those that this program knows.
 //!
-//! A fork changes duties, deadlines and what is signed. A program that does not know it would go on as before and lose every duty, so it is
-//! told as soon as a node announces it, and nothing is signed from its first epoch on. The same holds for a fork about which the nodes
-//! contradict each other: one of them will be on a chain that is not ours. A node that merely lacks a fork was not upgraded: it is left out,
-//! if enough others have the fork (`decisions/0034-answers-of-several-beacon-nodes.md`).
+//! A fork changes duties, deadlines and what is signed. A program that does not know it would carry on and
+//! miss every duty, so it is reported as soon as a beacon node announces it, and nothing is signed from its
+//! first epoch on. The same holds for a fork on which the beacon nodes disagree: one of them will be on
+//! another chain. A node that merely lacks a fork was not upgraded: it is excluded if enough others have the
+//! fork (`decisions/0034-answers-of-several-beacon-nodes.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -19,36 +20,37 @@ use types::{BeaconFork, Epoch, Slot};
 
 use crate::http::error::NodeName;
 use crate::node::Node;
-use crate::node::chain::Reported;
+use crate::node::chain::ReportedChain;
 use crate::node::supervise::Supervision;
 
-/// The last fork whose duties this program can do.
+/// The latest fork that this program supports.
 pub const LAST_KNOWN_FORK: BeaconFork = BeaconFork::Gloas;
 
-/// How long before a fork the node is not ready, if it cannot follow it.
+/// How long before an unfollowable fork this node turns unready.
 const NOTICE_SECONDS: u64 = 24 * 60 * 60;
-/// Forks that are read of one node's configuration; there have been eight in six years.
+/// Maximum forks read from a node's configuration; there have been eight in six years.
 const MAX_FORKS: usize = 32;
-/// Characters that are kept of a fork's name and version.
+/// Maximum characters kept of a fork's name or version.
 const MAX_WORD: usize = 32;
 
-/// One fork in the words of one node.
+/// A fork's epoch and version.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Scheduled {
+pub struct ScheduledFork {
     pub epoch: Epoch,
     pub version: String,
 }
 
-impl fmt::Display for Scheduled {
+impl fmt::Display for ScheduledFork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "epoch {} with version {}", self.epoch, self.version)
     }
 }
 
 /// The forks that a node has scheduled, by their lower-case names.
-pub type Schedule = BTreeMap<String, Scheduled>;
+pub type Schedule = BTreeMap<String, ScheduledFork>;
 
-/// Reads every `*_FORK_EPOCH` of a node's configuration but those that are not scheduled. Beyond [`MAX_FORKS`] the latest are left out.
+/// Parses every scheduled `*_FORK_EPOCH` of a beacon node's configuration. Beyond [`MAX_FORKS`] the latest
+/// are left out.
 pub(crate) fn schedule(config: &BTreeMap<String, String>) -> Schedule {
     let mut forks: Vec<_> = config
         .iter()
@@ -56,7 +58,7 @@ pub(crate) fn schedule(config: &BTreeMap<String, String>) -> Schedule {
             let name = key.strip_suffix("_FORK_EPOCH")?;
             let epoch = value.parse().ok().map(Epoch).filter(|epoch| *epoch != Epoch::FAR_FUTURE)?;
             let version = config.get(&format!("{name}_FORK_VERSION")).map_or("unknown", String::as_str);
-            Some((word(name), Scheduled { epoch, version: word(version) }))
+            Some((sanitize(name), ScheduledFork { epoch, version: sanitize(version) }))
         })
         .collect();
     forks.sort_by_key(|(_, fork)| fork.epoch);
@@ -64,7 +66,7 @@ pub(crate) fn schedule(config: &BTreeMap<String, String>) -> Schedule {
     forks.into_iter().collect()
 }
 
-fn word(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.chars().filter(char::is_ascii_graphic).take(MAX_WORD).collect::<String>().to_ascii_lowercase()
 }
 
@@ -72,16 +74,16 @@ fn is_known(fork: &str) -> bool {
     BeaconFork::from_name(fork).is_some_and(|fork| fork <= LAST_KNOWN_FORK)
 }
 
-/// A fork that this program knows and one node has not scheduled.
+/// A known fork that one beacon node has not scheduled.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Lack {
+pub(crate) struct MissingFork {
     fork: String,
     epoch: Epoch,
-    /// From the epoch before the fork on, in which the duties of its first epoch are asked for.
+    /// The node is excluded from the epoch before the fork, when the fork's duties are fetched.
     pub is_left_out: bool,
 }
 
-impl fmt::Display for Lack {
+impl fmt::Display for MissingFork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { fork, epoch, is_left_out } = self;
         let is = if *is_left_out { "is" } else { "will be" };
@@ -93,37 +95,37 @@ impl fmt::Display for Lack {
 }
 
 /// The first known fork of `ours` that is not in `theirs`.
-pub(crate) fn lack(ours: &Reported, theirs: &Schedule) -> Option<Lack> {
+pub(crate) fn missing_fork(ours: &ReportedChain, theirs: &Schedule) -> Option<MissingFork> {
     let lacking = ours.forks.iter().filter(|(fork, _)| !theirs.contains_key(*fork) && is_known(fork));
-    let (fork, Scheduled { epoch, .. }) = lacking.min_by_key(|(_, scheduled)| scheduled.epoch)?;
+    let (fork, ScheduledFork { epoch, .. }) = lacking.min_by_key(|(_, scheduled)| scheduled.epoch)?;
     let from = start_of(&ours.spec, Epoch(epoch.0.saturating_sub(1)));
-    Some(Lack { fork: fork.clone(), epoch: *epoch, is_left_out: unix_seconds() >= from })
+    Some(MissingFork { fork: fork.clone(), epoch: *epoch, is_left_out: unix_seconds() >= from })
 }
 
-/// What is wrong about a fork.
+/// The problem with a fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ForkProblem {
-    /// This program does not know it.
+    /// This program lacks the fork.
     Unknown,
-    /// Some beacon nodes lack it and are left out; it is followed with the others.
+    /// Some beacon nodes lack the fork and are excluded; the others are used.
     NodeLeftOut {
-        /// Those that lack it.
+        /// The excluded nodes.
         nodes: String,
-        /// Fewer of the others answer than must agree.
+        /// Too few of the other nodes are reachable.
         is_short: bool,
-        /// They are more than those that have it, so their first block after the fork stops all duties.
+        /// Most beacon nodes lack the fork, so their first block after it stops all duties.
         are_most: bool,
     },
-    /// The beacon nodes contradict each other, or too few of them have it.
+    /// The beacon nodes disagree about the fork, or too few have it.
     NodesDiffer {
-        /// What each of them says.
+        /// What each node reports.
         said: String,
     },
-    /// The beacon nodes have another date or version than when this process started.
+    /// The fork's epoch or version has changed since this process started.
     Changed {
-        /// What they said then.
+        /// As of startup.
         before: String,
-        /// What they say now.
+        /// As reported now.
         now: String,
     },
 }
@@ -141,7 +143,7 @@ impl ForkProblem {
     }
 }
 
-/// How near a fork is.
+/// Time to a fork.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Distance {
     /// More than a day away.
@@ -152,14 +154,14 @@ enum Distance {
     Begun,
 }
 
-/// A fork that this node cannot follow as things are, or not with all beacon nodes.
+/// A fork that this node cannot currently follow, or not with all beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ForkNotice {
-    /// Its lower-case name.
+    /// Lower-case name.
     pub fork: String,
-    /// Its first epoch; the earliest, where the nodes differ.
+    /// The fork epoch; the earliest, if beacon nodes differ.
     pub epoch: Epoch,
-    /// When that begins, in Unix seconds.
+    /// The fork's start, in Unix seconds.
     pub begins_at: u64,
     /// What is wrong.
     pub problem: ForkProblem,
@@ -174,14 +176,14 @@ impl ForkNotice {
         httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(self.begins_at.min(LATEST)))
     }
 
-    /// Whether nothing may be signed for an epoch.
+    /// Whether signing is forbidden in `epoch`.
     #[must_use]
     pub fn forbids(&self, epoch: Epoch) -> bool {
         epoch >= self.epoch && !matches!(self.problem, ForkProblem::NodeLeftOut { .. })
     }
 
-    /// Whether somebody must act now for the node to go on with its duties: from a day before a fork that this process cannot follow, or
-    /// that too few beacon nodes are there for, or that most of them lack.
+    /// Whether the operator must act now to keep duties running: from a day before a fork that this process
+    /// cannot follow, that too few reachable beacon nodes have, or that most of them lack.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
         self.is_urgent_at(unix_seconds())
@@ -239,20 +241,22 @@ impl fmt::Display for ForkNotice {
     }
 }
 
-/// The last word of one node.
+/// One node's last report.
 #[derive(Debug)]
-struct Told {
+struct NodeForks {
     name: NodeName,
     forks: Arc<Schedule>,
     head: Option<Slot>,
     is_lost: bool,
 }
 
-/// Holds what the nodes say now against each other, against what was said at the start, and against what this program knows.
-fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[Told], agreement: usize) -> Vec<ForkNotice> {
-    // A node that is down may be given a newer version, and is asked anew when it is back. Where all are, their last word counts.
+/// Compares the beacon nodes' fork schedules with each other, with the one at startup, and with the forks
+/// that we know.
+fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[NodeForks], agreement: usize) -> Vec<ForkNotice> {
+    // Ignore unreachable nodes, which may come back upgraded and are then asked again. If all are down, use
+    // their last reports.
     let are_all_lost = nodes.iter().all(|node| node.is_lost);
-    let heard: Vec<&Told> = nodes.iter().filter(|node| are_all_lost || !node.is_lost).collect();
+    let heard: Vec<&NodeForks> = nodes.iter().filter(|node| are_all_lost || !node.is_lost).collect();
     if heard.is_empty() {
         return Vec::new();
     }
@@ -260,24 +264,25 @@ fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[Told], agreement: usi
         heard.iter().flat_map(|node| node.forks.keys()).chain(started.keys()).collect();
     let notice = |fork: &String| {
         let before = started.get(fork);
-        let dates: Vec<&Scheduled> = heard.iter().filter_map(|node| node.forks.get(fork)).collect();
+        let dates: Vec<&ScheduledFork> = heard.iter().filter_map(|node| node.forks.get(fork)).collect();
         let earliest = dates.iter().copied().chain(before).map(|fork| fork.epoch).min()?;
-        // That the upgraded nodes are down does not take a fork back.
+        // A fork stays scheduled while the upgraded nodes are down.
         let kept = before.filter(|_| nodes.iter().any(|node| node.forks.get(fork) == before));
         let date = dates.first().copied().or(kept);
-        let having: Vec<&Told> = nodes.iter().filter(|node| node.forks.get(fork) == date).collect();
-        let others: Vec<&Told> = heard.iter().copied().filter(|node| node.forks.get(fork) != date).collect();
+        let having: Vec<&NodeForks> = nodes.iter().filter(|node| node.forks.get(fork) == date).collect();
+        let others: Vec<&NodeForks> =
+            heard.iter().copied().filter(|node| node.forks.get(fork) != date).collect();
         let are_others_outdated = having.len() >= agreement
             && others.iter().all(|node| !node.forks.contains_key(fork))
-            && !is_passed_by(spec, earliest, &having, &others);
+            && !is_fork_ignored(spec, earliest, &having, &others);
         let problem = if !is_known(fork) {
-            // One that all nodes have taken back is of no interest any more.
+            // Ignore an unknown fork that no node schedules any more.
             dates.first().map(|_| ForkProblem::Unknown)?
         } else if !others.is_empty() && !are_others_outdated {
-            let said = |node: &Told| format!("{}: {}", node.name, words(node.forks.get(fork)));
+            let said = |node: &NodeForks| format!("{}: {}", node.name, describe_fork(node.forks.get(fork)));
             ForkProblem::NodesDiffer { said: nodes.iter().map(said).collect::<Vec<_>>().join("; ") }
         } else if date != before {
-            ForkProblem::Changed { before: words(before), now: words(date) }
+            ForkProblem::Changed { before: describe_fork(before), now: describe_fork(date) }
         } else if others.is_empty() {
             return None;
         } else {
@@ -292,16 +297,16 @@ fn compare(spec: &BeaconSpec, started: &Schedule, nodes: &[Told], agreement: usi
     names.into_iter().filter_map(notice).collect()
 }
 
-fn words(fork: Option<&Scheduled>) -> String {
+fn describe_fork(fork: Option<&ScheduledFork>) -> String {
     fork.map_or_else(|| "not scheduled".to_owned(), ToString::to_string)
 }
 
-/// Whether the chain seems to go on without a fork: `others` are more than those `having` it and have a block after its start, or they are an epoch
-/// beyond it and those having it have no block in it.
-fn is_passed_by(spec: &BeaconSpec, epoch: Epoch, having: &[&Told], others: &[&Told]) -> bool {
+/// Whether the chain seems to continue without a fork: `others` outnumber those `having` it and have a block
+/// after its start, or are an epoch past it while those having it have no block in it.
+fn is_fork_ignored(spec: &BeaconSpec, epoch: Epoch, having: &[&NodeForks], others: &[&NodeForks]) -> bool {
     let slots = spec.preset.slots_per_epoch();
     let first = Slot(epoch.0.saturating_mul(slots));
-    let has_reached = |nodes: &[&Told], slot| nodes.iter().any(|node| node.head >= Some(slot));
+    let has_reached = |nodes: &[&NodeForks], slot| nodes.iter().any(|node| node.head >= Some(slot));
     (others.len() > having.len() && has_reached(others, first))
         || (!has_reached(having, first) && has_reached(others, first.saturating_add(slots)))
 }
@@ -312,22 +317,22 @@ const fn start_of(spec: &BeaconSpec, epoch: Epoch) -> u64 {
     spec.genesis.genesis_time.saturating_add(epoch.0.saturating_mul(epoch_seconds))
 }
 
-/// The forks that this node cannot follow as things are; none before the chain is known.
+/// Lists the forks that this node cannot follow now; none before the chain is known.
 pub(crate) fn notices(supervision: &Supervision, set: &NodeSet) -> Vec<ForkNotice> {
     let Some(settled) = supervision.agreement.settled() else { return Vec::new() };
     let told = |node: &Arc<Node>| {
         let health = node.health();
         let forks = health.forks.clone().filter(|_| health.is_usable())?;
-        Some(Told { name: node.name.clone(), forks, head: health.head_slot, is_lost: health.is_lost() })
+        Some(NodeForks { name: node.name.clone(), forks, head: health.head_slot, is_lost: health.is_lost() })
     };
     let said: Vec<_> = set.nodes.iter().filter_map(told).collect();
     compare(&settled.spec, &settled.forks, &said, set.agreement)
 }
 
-/// Says in the log what changes about forks that cannot be followed, for ever.
+/// Background task that logs changes in the forks that cannot be followed.
 pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Receiver<NodeSet>) {
     if supervision.agreement.wait(|| false).await.is_err() {
-        // The process ends for that reason.
+        // This error ends the process.
         return;
     }
     let mut said = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Slots of the newest blocks, by root: learnt from head events of all nodes, asked for where an event was missed.
+//! Caches the slots of recent blocks by root, from all nodes' head events, or fetched if an event was missed.
 
 use crate::http::error::CallError;
 use crate::http::json::read_json;
@@ -10,10 +10,10 @@ use std::collections::VecDeque;
 use std::fmt::Display;
 use types::{Root, Slot};
 
-/// Blocks remembered, the oldest leaves first: heads of some forty slots from three nodes that disagree.
+/// Cache capacity: the heads of some forty slots from three disagreeing nodes. The oldest goes first.
 const KEPT: usize = 128;
 
-/// The newest blocks.
+/// Recent head slots.
 #[derive(Debug, Default)]
 pub(crate) struct Heads(Mutex<VecDeque<(Root, Slot)>>);
 
@@ -29,26 +29,26 @@ impl Heads {
         heads.push_back((root, slot));
     }
 
-    /// The slot of a block, if it was heard of.
+    /// The slot of a block, if it is cached.
     pub fn slot_of(&self, root: Root) -> Option<Slot> {
         let heads = self.0.lock();
         heads.iter().find(|(known, _)| *known == root).map(|(_, slot)| *slot)
     }
 }
 
-/// For the header of a block: a root, a slot or `head`.
+/// Requests a block header by root, slot or `head`.
 pub(crate) fn request(block: impl Display) -> Request {
     Request::get(format!("/eth/v1/beacon/headers/{block}"))
 }
 
-/// What a node says of a block; `None` for what it leaves out.
+/// A block header response; omitted fields are `None`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Header {
     pub root: Option<Root>,
     pub parent: Option<Root>,
     pub slot: Slot,
     pub optimistic: Option<bool>,
-    /// It does not say that the block is beside its chain.
+    /// `false` only if reported as non-canonical.
     pub is_canonical: bool,
 }
 

@@ -1,10 +1,10 @@
-//! What is known about one node's condition; `score` ranks nodes by it.
+//! The health state of one beacon node; `score` ranks nodes by it.
 
 use crate::belief::{HeadHistory, Report};
 use crate::http::call::Call;
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
-use crate::node::informed::Untold;
+use crate::node::informed::MissingPreparations;
 use crate::node::lookup::Lookup;
 use crate::node::relay::Relay;
 use crate::node::sightings::Sightings;
@@ -13,21 +13,23 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use types::{Epoch, Slot};
 
-/// Slots behind the clock beyond which a node was cut off; so many empty slots in a row are rare. As in the reference's health check.
+/// A beacon node more slots behind the clock was cut off, as so many empty slots in a row are rare. As in the
+/// Go node's health check.
 pub(crate) const FAR_BEHIND: u64 = 4;
 
-/// Slots without a block after which a node that says its execution client is offline is believed, whatever it did before.
+/// After this many slots without a block, a beacon node's report that its execution client is offline is
+/// always believed.
 const STALLED: u64 = 32;
 
 /// Whether the node is on our chain.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Identity {
-    /// Not reached yet, or not since it was lost.
+    /// Not reached yet, or since it was lost.
     #[default]
     Unverified,
-    /// Genesis and configuration are ours.
+    /// Genesis and configuration match.
     Verified,
-    /// On another chain: never asked, checked again from time to time.
+    /// On another chain: never used, but rechecked periodically.
     Refused(ChainError),
 }
 
@@ -47,15 +49,16 @@ pub struct SyncState {
 }
 
 impl SyncState {
-    /// Whether the node can serve duties. A chain that just began (head 0, at most one slot behind) counts, whatever the flag says.
+    /// Whether the node can serve duties. A chain that just began (head 0, at most one slot behind) counts,
+    /// whatever the flag says.
     #[must_use]
     pub fn is_synced(&self) -> bool {
         !self.syncing || (self.head_slot == Slot(0) && self.distance <= 1)
     }
 
-    /// Without the flag where it is about old blocks alone: Grandine sets it while it fetches those, and serves duties meanwhile. The distance
-    /// does not tell that, as a node that has no peer yet knows of none; so the head must be recent in the slot `now` too. One from
-    /// the future is not: our clock may be further behind than the node.
+    /// Clears `syncing` if the node is only backfilling: Grandine sets it then, but serves duties. The
+    /// distance alone does not show that, as a node without peers reports none, so the head must also be
+    /// recent at `now`. A head from the future does not count: our clock may be further behind than the node.
     #[must_use]
     pub fn at(self, now: Slot) -> Self {
         let is_recent = self.head_slot.saturating_add(FAR_BEHIND) >= now && self.head_slot <= now.next();
@@ -64,60 +67,62 @@ impl SyncState {
     }
 }
 
-/// The condition of one node.
+/// One beacon node's health.
 #[derive(Debug, Clone, Default)]
 pub struct Health {
-    /// Whether it is on our chain.
+    /// The chain check result.
     pub identity: Identity,
-    /// The forks that it has scheduled, as it said when it was asked last who it is.
+    /// The fork schedule that the node reported at its last chain check.
     pub forks: Option<Arc<Schedule>>,
-    /// The last answer to the syncing probe, if it has answered since it was lost.
+    /// The last sync report; `None` while the beacon node is unreachable.
     pub sync: Option<SyncState>,
     /// The newest head seen, by probe or event.
     pub head_slot: Option<Slot>,
-    /// The verified heads that its events told of.
+    /// The verified heads from the node's events.
     pub(crate) history: HeadHistory,
-    /// Whether it was on another branch when it was last compared, so that only a change is logged.
+    /// Whether the node was on another branch at the last check, so that only changes are logged.
     pub was_on_other_branch: bool,
-    /// When an event last told of a head.
+    /// When the last head event came.
     pub told_at: Option<Instant>,
-    /// When it last called a block optimistic, unless a sync report asked for since has said that it is not.
+    /// When the node last reported an optimistic block, unless a later sync report cleared that.
     pub optimistic_at: Option<Instant>,
-    /// When its sync reports turned from a verified head to an optimistic one.
+    /// When the sync reports changed from a verified to an optimistic head.
     pub turned_optimistic_at: Option<Instant>,
-    /// Its head when it began to say that its execution client is offline.
+    /// The head slot when the execution client was first reported offline.
     pub offline_head: Option<Slot>,
-    /// When it was seen at which slot.
+    /// When the node reached slots.
     pub(crate) sightings: Sightings,
-    /// The form of the question for validators that worked last.
+    /// The validator lookup method that last worked.
     pub(crate) lookup: Lookup,
-    /// The justified epoch that it told last. It stands while the node is down, behind or optimistic.
+    /// The last reported justified epoch. It is kept while the node is down, behind or optimistic.
     pub justified: Option<Epoch>,
-    /// The slot of its head when it told that.
+    /// The head slot when that was reported.
     pub justified_at: Option<Slot>,
-    /// Since when it fails to tell what is justified.
+    /// Since when finality requests have failed.
     pub finality_fails_since: Option<Instant>,
-    /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
+    /// Calls rejected while the node is syncing or optimistic, by name: when each may be retried, and the
+    /// error.
     pub resting: BTreeMap<&'static str, (Instant, CallError)>,
-    /// What is known of its relay.
+    /// The node's relay state.
     pub(crate) relay: Relay,
-    /// What it may not know of duties to come.
-    pub(crate) untold: Untold,
-    /// Event streams in a row that did not tell of a head which it had.
+    /// Duty preparations the node may lack.
+    pub(crate) untold: MissingPreparations,
+    /// Consecutive event streams that missed one of the node's heads.
     pub deaf_streams: u32,
-    /// When it said last that it was far behind the clock.
+    /// When the node last reported being far behind.
     pub behind_at: Option<Instant>,
-    /// When it first told its sync state.
+    /// When the first sync report came.
     first_probed_at: Option<Instant>,
-    /// The version that it reports.
+    /// The reported client version.
     pub version: Option<String>,
     /// Smoothed time of small calls, in microseconds.
     pub latency_micros: Option<u64>,
-    /// Failures in a row that are the node's fault.
+    /// Consecutive failures caused by the node.
     pub failures: u32,
-    /// Share of such failures among its calls, in thousandths; a call weighs an eighth, so the last dozen or two count.
+    /// Rate of failures caused by the node, in thousandths. A call weighs an eighth, so the last dozen or two
+    /// count.
     pub failed_permille: u64,
-    /// The last of them, as text.
+    /// The last failure, as text.
     pub last_failure: Option<String>,
 }
 
@@ -128,31 +133,32 @@ impl Health {
         self.identity == Identity::Verified
     }
 
-    /// Whether it did not answer when it was looked at last: on our chain then, and who knows now.
+    /// Whether the node was on our chain, but did not respond to the last probe.
     #[must_use]
     pub fn is_lost(&self) -> bool {
         self.is_usable() && self.sync.is_none()
     }
 
-    /// Whether its last word was that it is syncing.
+    /// Whether the node last reported being syncing.
     #[must_use]
     pub fn is_syncing(&self) -> bool {
         self.sync.is_some_and(|sync| !sync.is_synced())
     }
 
-    /// Whether its head is not verified, by its last sync report or by what it said since.
+    /// Whether the node's head is unverified, by its last sync report or a later response.
     #[must_use]
     pub fn is_optimistic(&self) -> bool {
         self.optimistic_at.is_some() || self.sync.is_some_and(|sync| sync.optimistic)
     }
 
-    /// Its head, if it answers, is synced and is not optimistic.
+    /// The head slot, if reachable, synced and not optimistic.
     #[must_use]
     pub fn verified_head(&self) -> Option<Slot> {
         self.head_slot.filter(|_| self.sync.is_some_and(|sync| sync.is_synced()) && !self.is_optimistic())
     }
 
-    /// What is known of its chain. Its justified epoch counts unless it has failed to renew that for `keep_up`.
+    /// Summarises the node's chain. The justified epoch is omitted once refreshing it has failed for
+    /// `keep_up`.
     pub(crate) fn report(&self, now: Instant, keep_up: Duration) -> Report {
         let is_renewed = self.finality_fails_since.is_none_or(|since| now.duration_since(since) < keep_up);
         Report {
@@ -165,19 +171,19 @@ impl Health {
         }
     }
 
-    /// Records the justified epoch that it has just told.
+    /// Records a newly reported justified epoch.
     pub(crate) fn record_justified(&mut self, epoch: Epoch) {
         (self.justified, self.justified_at) = (Some(epoch), self.head_slot);
     }
 
-    /// The refusal that stands for this call now.
+    /// The cached error, if `call` is paused.
     #[must_use]
-    pub fn refusal(&self, call: Call, now: Instant) -> Option<CallError> {
+    pub fn paused_call_error(&self, call: Call, now: Instant) -> Option<CallError> {
         self.resting.get(call.name()).filter(|(until, _)| now < *until).map(|(_, error)| error.clone())
     }
 
-    /// A call failed. If the node is busy with catching up, the call is not made again before `until`.
-    pub fn rest(&mut self, call: Call, error: &CallError, until: Instant) {
+    /// Pauses `call` until `until` if it failed with 503 while the node is syncing or optimistic.
+    pub fn pause_call(&mut self, call: Call, error: &CallError, until: Instant) {
         if matches!(error, CallError::Status { status: 503, .. })
             && (self.is_syncing() || self.is_optimistic())
         {
@@ -185,14 +191,15 @@ impl Health {
         }
     }
 
-    /// Whether it was not far behind for this long: what has been going on meanwhile it has heard, so that a block of its holds what others
-    /// would put into theirs.
+    /// Whether the node has not been far behind for `long`, so that it has seen recent gossip and its blocks
+    /// are as full as those of other nodes.
     #[must_use]
     pub fn has_kept_up(&self, now: Instant, long: Duration) -> bool {
         self.behind_at.is_none_or(|at| now.saturating_duration_since(at) >= long)
     }
 
-    /// It answered the syncing probe. After a restart on a shorter chain the head may go back. What the node said after it was `asked` stands.
+    /// Records a sync report. The head may go back after a restart on a shorter chain. Anything reported
+    /// after `asked` takes precedence.
     pub fn note_sync(&mut self, sync: SyncState, asked: Instant, now: Instant) {
         self.first_probed_at.get_or_insert(now);
         let was_verified = self.sync.replace(sync).is_some_and(|it| it.is_synced() && !it.optimistic);
@@ -212,19 +219,19 @@ impl Health {
         }
     }
 
-    /// Whether its heads are told under neither set of topics.
+    /// Whether head events fail with both sets of topics.
     #[must_use]
     pub const fn lacks_events(&self) -> bool {
         self.deaf_streams >= 2
     }
 
-    /// Whether its last word was a good one: worth waiting for.
+    /// Whether the last probe and the last call both succeeded.
     #[must_use]
     pub fn is_reliable(&self) -> bool {
         self.sync.is_some() && self.failures == 0
     }
 
-    /// A small call was answered after `took`.
+    /// Records a success, and any latency.
     pub fn note_answer(&mut self, took: Option<Duration>) {
         self.failures = 0;
         self.last_failure = None;
@@ -234,10 +241,10 @@ impl Health {
         }
     }
 
-    /// A small call took this long, or longer: it was not waited for any more.
+    /// Adds a latency sample: a call's duration, or the time waited for it.
     pub fn note_slow(&mut self, took: Duration) {
         let sample = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        // A quarter of the new sample: a few slots tell, one outlier does not.
+        // A new sample weighs a quarter, so one outlier has little effect.
         let smoothed = match self.latency_micros {
             Some(old) => old.saturating_sub(old / 4).saturating_add(sample / 4),
             None => sample,
@@ -245,7 +252,7 @@ impl Health {
         self.latency_micros = Some(smoothed);
     }
 
-    /// A call failed through the node's fault.
+    /// Records a failure caused by the node.
     pub fn note_failure(&mut self, why: String) {
         self.failures = self.failures.saturating_add(1);
         let faded = self.failed_permille.saturating_sub(self.failed_permille / 8);
@@ -253,7 +260,7 @@ impl Health {
         self.last_failure = Some(why);
     }
 
-    /// The node answers, and refuses to say who and where it is: its address or login is wrong.
+    /// Records that the server responded but rejected a probe, with advice on its URL or login.
     pub fn note_refusal(&mut self, error: &CallError) {
         let status = if let CallError::Status { status, .. } = error { *status } else { 0 };
         let remedy = match status {
@@ -274,7 +281,7 @@ impl Health {
         self.last_failure = Some(format!("{error}{remedy}"));
     }
 
-    /// An event of this node told of a head.
+    /// Records a head event from the node.
     pub fn note_head(&mut self, slot: Slot, now: Instant) {
         self.told_at = Some(now);
         self.deaf_streams = 0;
@@ -292,7 +299,7 @@ impl Health {
             }
             Identity::Verified => {}
         }
-        // What the node says of itself comes first: it is the cause of failed calls, and does not change with each of them.
+        // The sync report comes first: it explains failed calls, and does not change with each of them.
         if let Some(why) = self.sync.and_then(|sync| self.why_unfit(sync)) {
             return Some(why);
         }
@@ -304,19 +311,20 @@ impl Health {
         Some(self.last_failure.clone().unwrap_or_else(|| otherwise.into()))
     }
 
-    /// Whether it has neither told its sync state nor failed yet.
+    /// Whether the node has neither responded nor failed yet.
     pub fn is_awaited(&self) -> bool {
         self.first_probed_at.is_none()
             && self.last_failure.is_none()
             && !matches!(self.identity, Identity::Refused(_))
     }
 
-    /// Whether nothing speaks against it but a call that has just failed. The probe that follows at once settles that.
+    /// Whether the node's only problem is a call that has just failed. The immediate probe will settle that.
     pub fn is_doubted(&self) -> bool {
         self.is_usable() && self.failures > 0 && self.sync.is_some_and(|sync| self.why_unfit(sync).is_none())
     }
 
-    /// Whether nothing speaks against it but a head that turned optimistic less than `grace` ago. Some nodes say so while they import any block.
+    /// Whether the node's only problem is a head that turned optimistic less than `grace` ago. Some nodes
+    /// report that during every block import.
     pub fn is_briefly_optimistic(&self, now: Instant, grace: Duration) -> bool {
         self.is_usable()
             && self.sync.is_some_and(|sync| sync.is_synced() && !sync.execution_offline)
@@ -324,7 +332,7 @@ impl Health {
     }
 
     fn why_unfit(&self, sync: SyncState) -> Option<String> {
-        // A node whose verified head still moves has an execution client, whatever it says.
+        // A node whose verified head advances has a working execution client.
         let stands_still = self.offline_head >= Some(sync.head_slot) || sync.distance > STALLED;
         if !sync.is_synced() {
             Some(format!("syncing: head slot {}, {} slots behind", sync.head_slot.0, sync.distance))

@@ -1,13 +1,14 @@
-//! The form in which one node takes the question for validators. Older nodes and gateways refuse the POST, or long requests.
+//! How validators are requested from one beacon node. Older nodes and gateways reject the POST, or long
+//! requests.
 
 use crate::http::error::CallError;
 
-/// Keys in one POST; 512 as in the reference node.
+/// Keys per POST; 512 as in the Go node.
 pub(crate) const KEYS_PER_POST: usize = 512;
-/// Keys in one GET: an address of 3 kB, where servers allow 4 or 8.
+/// Keys per GET: a 3 kB URL, where servers allow 4 or 8 kB.
 const KEYS_PER_GET: usize = 30;
 
-/// A method, and the keys in one request.
+/// An HTTP method, and keys per request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lookup {
     Post(usize),

@@ -1,10 +1,11 @@
-//! Keeps blocks that no execution client has verified out of what is signed (`decisions/0035-optimistic-beacon-nodes.md`).
+//! Keeps blocks that no execution client has verified out of what is signed
+//! (`decisions/0035-optimistic-beacon-nodes.md`).
 //!
-//! A node that is optimistic is not asked. An answer of another one counts at once if it names a block that is known as verified, as after
-//! its head event; otherwise that node has to confirm the block first.
+//! An optimistic beacon node is not asked. Another node's response is accepted at once if its block is known
+//! to be verified, as after a head event; otherwise that node must confirm the block first.
 //!
-//! From Gloas on a block's payload follows it, and Grandine calls the block optimistic until then. Such a block counts as verified for
-//! everything that does not vouch for that payload.
+//! From Gloas on a block's payload follows it, and Grandine calls the block optimistic until then. Such a
+//! block counts as verified for everything that does not vouch for that payload.
 
 use crate::http::Reply;
 use crate::http::call::Call;
@@ -20,21 +21,22 @@ use tokio::time::{Instant, sleep, timeout};
 use types::beacon::AttestationData;
 use types::{Root, Slot};
 
-/// Optimistic blocks that a node is asked about in one go.
+/// Optimistic blocks rechecked per node and round.
 const REVIEWED: usize = 4;
-/// Slots below a node's head from which on no duty names a block any more.
+/// Duties never name blocks more than this many slots below the head.
 const REVIEWED_SLOTS: u64 = 64;
 
-/// The block that an answer rests on.
+/// The block that a response names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Named {
-    /// The node chose it, so it is on the node's chain.
+pub(crate) enum NamedBlock {
+    /// Chosen by the node, so on the node's chain.
     Head(Root),
-    /// The question chose it.
+    /// Given in the request.
     Asked(Root),
 }
 
-/// Whether an answer vouches for the payload of the block that it names. Before Gloas the two are verified together.
+/// Whether a response vouches for its block's payload too. Before Gloas, block and payload are verified
+/// together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Vouches {
     Block,
@@ -49,10 +51,10 @@ impl Vouches {
 }
 
 impl Supervision {
-    /// As [`Self::ask_either`], for an answer that will be signed.
+    /// Like [`Self::ask_with_fallback`], for a response to be signed.
     ///
     /// # Errors
-    /// See [`CallError`]: also that the node is optimistic, or the block not verified.
+    /// See [`CallError`]; also if the node is optimistic, or the block unverified.
     pub async fn ask_verified<T>(
         &self,
         node: &Node,
@@ -60,27 +62,28 @@ impl Supervision {
         query: &Query,
         deadline: Instant,
         read: impl Fn(&Reply) -> Result<T, CallError>,
-        named: impl Fn(&T) -> (Named, Vouches),
+        named: impl Fn(&T) -> (NamedBlock, Vouches),
     ) -> Result<T, CallError> {
         refuse_optimistic(node)?;
-        let answer = self.ask_either(node, call, query, deadline, read).await?;
+        let answer = self.ask_with_fallback(node, call, query, deadline, read).await?;
         let (named, vouches) = named(&answer);
-        let (Named::Head(root) | Named::Asked(root)) = named;
+        let (NamedBlock::Head(root) | NamedBlock::Asked(root)) = named;
         let will_do = || match self.verdicts.of(root) {
             Validity::Verified => true,
             Validity::AwaitsPayload(_) => vouches == Vouches::Block,
             Validity::Unknown | Validity::Optimistic(_) => false,
         };
         if !will_do() {
-            let confirmed = Box::pin(self.confirm(node, root, named == Named::Head(root), deadline)).await;
+            let confirmed =
+                Box::pin(self.confirm_verified(node, root, named == NamedBlock::Head(root), deadline)).await;
             confirmed.or_else(|error| if will_do() { Ok(()) } else { Err(error) })?;
         }
         refuse_optimistic(node)?;
         Ok(answer)
     }
 
-    /// Asks a node whether it has verified a block: by its header, or by a fresh sync report where that does not tell.
-    async fn confirm(
+    /// Checks that the beacon node has verified a block: by its header, or else by a fresh sync report.
+    async fn confirm_verified(
         &self,
         node: &Node,
         root: Root,
@@ -93,7 +96,7 @@ impl Supervision {
             self.heads.note(root, header.slot);
             if header.optimistic == Some(true) {
                 if !self.note_optimistic(node, root, header, deadline).await {
-                    node.doubt();
+                    node.set_optimistic();
                 }
                 return unverified;
             }
@@ -122,7 +125,7 @@ impl Supervision {
                     Validity::AwaitsPayload(_) => false,
                     // A head that went back may have left the block behind as invalid.
                     Validity::Optimistic(slot) => is_head && !sync.optimistic && sync.head_slot >= slot,
-                    // The report is about the node's chain, and says nothing for or against a block beside it.
+                    // The sync report covers only the node's own chain, which this block may not be on.
                     Validity::Unknown if !is_head => return refuse_optimistic(node),
                     Validity::Unknown if sync.optimistic => {
                         // The report's head may be a later block than this one.
@@ -141,22 +144,23 @@ impl Supervision {
         Ok(())
     }
 
-    /// Whether a node has this block on its chain, verified; `None` if it does not say. Asked by slot: asked by root, a node may call a block
-    /// "not optimistic" because it has found it invalid.
+    /// Whether the block is canonical and verified on this node; `None` if unknown. Requested by slot: by
+    /// root, a node may call a block "not optimistic" because it has found it invalid.
     async fn has_on_its_chain(&self, node: &Node, root: Root, slot: Slot, deadline: Instant) -> Option<bool> {
         let header = self.header(node, slot, deadline).await?;
         if header.root? == root { header.is_verified() } else { Some(false) }
     }
 
-    /// A header, if the node serves it soon. One that is not waited for is no fault of the node's.
+    /// Fetches a header with a short timeout, which does not count against the beacon node.
     async fn header(&self, node: &Node, block: impl Display, deadline: Instant) -> Option<Header> {
         let request = heads::request(block);
         let asking = node.ask(Call::Header, &request, deadline, heads::read_header);
         timeout(self.budgets.of(Call::Header).patience, asking).await.ok()?.ok()
     }
 
-    /// Learns about a block that a node has called optimistic: a root, or `head`. Returns whether only its own payload is outstanding.
-    pub(super) async fn examine(&self, node: &Node, block: impl Display) -> bool {
+    /// Inspects a block (a root, or `head`) that the node called optimistic. Returns whether only its own
+    /// payload is outstanding.
+    pub(super) async fn inspect_optimistic(&self, node: &Node, block: impl Display) -> bool {
         let deadline = Instant::now() + self.budgets.of(Call::Header).total;
         match self.header(node, block, deadline).await {
             Some(header @ Header { root: Some(root), optimistic: Some(true), .. }) => {
@@ -170,17 +174,18 @@ impl Supervision {
         }
     }
 
-    /// Remembers a block that a node has called optimistic. Returns whether only its own payload is outstanding.
+    /// Remembers a block that a node has called optimistic. Returns whether only its own payload is
+    /// outstanding.
     async fn note_optimistic(&self, node: &Node, root: Root, header: Header, deadline: Instant) -> bool {
         let is_gloas = self.agreement.spec().is_some_and(|spec| is_gloas_at(&spec, header.slot));
-        // The parent is asked for anew: its head event came before its payload, and says nothing of that.
+        // Refetch the parent: its head event came before its payload, and says nothing about that.
         let parent = match header.parent.filter(|_| is_gloas && header.is_canonical) {
             Some(parent) => self.header(node, parent, deadline).await,
             None => None,
         };
         let awaits_payload = parent.and_then(Header::is_verified) == Some(true);
         let validity = if awaits_payload { Validity::AwaitsPayload } else { Validity::Optimistic };
-        // Its second event may have overtaken these questions.
+        // A second head event may have verified it meanwhile.
         if !awaits_payload || self.verdicts.of(root) != Validity::Verified {
             self.verdicts.note(node.id, root, validity(header.slot));
         }
@@ -192,11 +197,12 @@ fn refuse_optimistic(node: &Node) -> Result<(), CallError> {
     if node.health().is_optimistic() { Err(CallError::Optimistic) } else { Ok(()) }
 }
 
-/// Asks a sound node about the blocks that are known as optimistic, for ever: no event tells that a head has been verified since.
-pub(crate) async fn review(supervision: Arc<Supervision>, node: Arc<Node>) {
+/// Background task that rechecks optimistic blocks with a healthy node: no event announces that a head was
+/// verified later.
+pub(crate) async fn recheck_optimistic(supervision: Arc<Supervision>, node: Arc<Node>) {
     let mut news = supervision.verdicts.news.subscribe();
     while news.changed().await.is_ok() {
-        // As a rule the head event of a sound node comes meanwhile.
+        // A healthy node's head event usually arrives meanwhile.
         sleep(supervision.budgets.events_pause).await;
         let head = node.health().verified_head();
         let Some(head) = head.filter(|_| supervision.may_ask(&node)) else { continue };

@@ -1,12 +1,14 @@
-//! Whether a node has a relay, and whether that answers. Many have none, and build every block themselves.
+//! Tracks whether a beacon node has a working MEV relay. Many have none, and build all blocks locally.
 //!
-//! The API has no question for that, so it is told by the answers to registrations, and to an empty list of them. Neither is plain:
+//! The API has no endpoint for that, so it is inferred from the responses to registrations, and to an empty
+//! list. Both are ambiguous:
 //!
-//! * mev-boost says the same of dead relays and of a validator that they do not know. So a failure counts only if none was taken for an epoch,
-//!   in which every registration is sent once.
-//! * Some clients take an empty list without asking their relay, and some relays refuse one. So its success heals only what its failure has
-//!   shown, and its failure counts no more once registrations were taken in spite of it.
-//! * A node that waits for its relay times out like one that hangs. So a timeout counts only if the node answers another request promptly.
+//! * mev-boost returns the same error for dead relays and for an unknown validator. So a failure counts only
+//!   if no registration was accepted for an epoch, in which each is sent once.
+//! * Some clients accept an empty list without asking their relay, and some relays reject one. So its success
+//!   clears only its own failure, and its failure is ignored once registrations were accepted despite it.
+//! * A node that waits for its relay times out like one that hangs. So a timeout counts only if the node
+//!   answers another request promptly.
 
 use crate::http::Request;
 use crate::http::call::{Budgets, Call};
@@ -21,33 +23,33 @@ use tokio::time::sleep;
 
 pub(crate) const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
 
-/// What to tell of a node that has none.
+/// Advice for a node without a relay.
 const NO_RELAY: &str = "no relay: builder registrations are rejected, blocks are built locally. For MEV, connect it to mev-boost; either way leave \
  proposals.builder on, because the other operators need this node's signature";
-/// What to do about one that fails.
+/// Advice for a failing relay.
 const ADVICE: &str = "its blocks are built locally, without MEV. Check mev-boost and its relays";
 
-/// Health probes for each question about the relay: a minute on the main network.
+/// Relay check interval, in health probe intervals: a minute on mainnet.
 const PROBES: u32 = 5;
-/// Epochs after which a state that nothing has confirmed is not known any more.
+/// Epochs after which an unconfirmed relay state becomes unknown.
 const EPOCHS_VALID: u32 = 4;
 
 /// Whether a beacon node can get builders' blocks.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum RelayState {
-    /// Nothing has told lately, the node is down, or the chain is in Gloas and needs no relay.
+    /// No recent evidence, the node is down, or the chain is in Gloas and needs no relay.
     #[default]
     Unknown,
-    /// A relay has answered through the node.
+    /// A relay responded through the node.
     Working,
-    /// The node says that it has none.
+    /// The node reports no relay.
     None,
-    /// Nothing gets through to a relay; holds the node's answer.
+    /// No relay can be reached; holds the beacon node's error.
     Failing(String),
 }
 
 impl RelayState {
-    /// What is wrong, and what to do.
+    /// The problem, with advice.
     pub(crate) fn problem(&self) -> Option<String> {
         match self {
             Self::None => Some(NO_RELAY.to_owned()),
@@ -57,37 +59,37 @@ impl RelayState {
     }
 }
 
-/// What is remembered of one node's relay.
+/// The tracked state of one node's relay.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Relay {
-    /// What was found last, and when.
+    /// The last state, and its time.
     found: Option<(Instant, RelayState)>,
-    /// When it said last to a registration that it has none, and in which words.
+    /// When the node last rejected registrations for lack of a relay, and how.
     pub refusal: Option<(Instant, CallError)>,
-    /// When it last took a registration.
+    /// When a registration last passed.
     taken_at: Option<Instant>,
     empty_list: EmptyList,
 }
 
-/// What became of the last empty list.
+/// The last empty-list probe's result.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum EmptyList {
     #[default]
     Fine,
     Failed,
-    /// It failed, and registrations were taken all the same.
+    /// It failed, yet registrations were accepted.
     Misleads,
 }
 
 impl Relay {
-    /// The state, unless it is too old to be believed.
+    /// The relay state; `Unknown` once it is stale.
     pub fn state(&self, epoch: Duration) -> RelayState {
         let fresh = self.found.as_ref().filter(|(at, _)| at.elapsed() / EPOCHS_VALID < epoch);
         fresh.map(|(_, state)| state.clone()).unwrap_or_default()
     }
 
-    /// Whether the node had one when it last told, however long ago.
-    pub const fn is_there(&self) -> bool {
+    /// Whether the last known state, however old, shows a relay.
+    pub const fn was_present(&self) -> bool {
         matches!(self.found, Some((_, RelayState::Working | RelayState::Failing(_))))
     }
 
@@ -101,8 +103,8 @@ impl Health {
         self.version.as_ref().is_some_and(|version| version.starts_with(name))
     }
 
-    /// What the answer to some registrations shows, if anything.
-    fn judge_registrations(
+    /// Infers the relay state from a registration response.
+    fn state_from_registrations(
         &mut self,
         outcome: &Result<(), CallError>,
         epoch: Duration,
@@ -122,7 +124,7 @@ impl Health {
                 if self.relay.empty_list == EmptyList::Failed {
                     self.relay.empty_list = EmptyList::Misleads;
                 }
-                // These take registrations without a relay too.
+                // These clients accept them without a relay.
                 if !self.is_client("Nimbus") && !self.is_client("Grandine") {
                     return Some(RelayState::Working);
                 }
@@ -131,13 +133,17 @@ impl Health {
         }
     }
 
-    /// What the answer to an empty list shows, if anything.
-    fn judge_empty_list(&mut self, outcome: &Result<(), CallError>, epoch: Duration) -> Option<RelayState> {
+    /// Infers the relay state from an empty-list probe.
+    fn state_from_empty_list(
+        &mut self,
+        outcome: &Result<(), CallError>,
+        epoch: Duration,
+    ) -> Option<RelayState> {
         match outcome {
             Ok(()) => {
                 let has_failed = std::mem::take(&mut self.relay.empty_list) != EmptyList::Fine;
                 self.relay.refusal = None;
-                // Lodestar passes an empty list on, and so does a node at which one has failed.
+                // Lodestar forwards an empty list, and so does any node where one has failed.
                 if has_failed || self.is_client("Lodestar") && !self.relay.is_failing(epoch) {
                     return Some(RelayState::Working);
                 }
@@ -156,7 +162,7 @@ impl Health {
 }
 
 impl Node {
-    /// Awaits the `sending` of registrations, unless the node has said within an epoch that it takes none.
+    /// Sends registrations and infers the relay state, unless the node reported no relay within an epoch.
     pub async fn register(
         &self,
         budgets: &Budgets,
@@ -171,21 +177,21 @@ impl Node {
         if self.is_own_timeout(&outcome, budgets).await {
             return outcome;
         }
-        let found = self.health().judge_registrations(&outcome, epoch);
+        let found = self.health().state_from_registrations(&outcome, epoch);
         if let Some(state) = found {
             self.note_relay(state);
         }
         outcome
     }
 
-    /// Whether registrations timed out at a node that is slow without its relay too.
+    /// Whether a timeout is the beacon node's own, rather than its relay's.
     async fn is_own_timeout(&self, outcome: &Result<(), CallError>, budgets: &Budgets) -> bool {
         let deadline = tokio::time::Instant::now() + budgets.of(Call::Syncing).patience;
         matches!(outcome, Err(CallError::Timeout))
             && Box::pin(self.http.send(&syncing_request(), deadline)).await.is_err()
     }
 
-    /// Remembers the state of its relay, and logs a change.
+    /// Records the node's relay state, and logs a change.
     pub fn note_relay(&self, state: RelayState) {
         let before = self.health().relay.found.replace((Instant::now(), state.clone()));
         match (before.map(|(_, state)| state), state) {
@@ -204,7 +210,7 @@ impl Node {
 }
 
 impl Supervision {
-    /// Gives a node an empty list of registrations. What comes of it says nothing about the node's own health.
+    /// Probes the relay with an empty list of registrations. The result does not affect the node's health.
     pub async fn check_relay(&self, node: &Node) {
         if self.is_gloas() || !self.may_ask(node) || node.health().is_lost() {
             return;
@@ -215,14 +221,14 @@ impl Supervision {
         if node.is_own_timeout(&outcome, &self.budgets).await {
             return;
         }
-        let found = node.health().judge_empty_list(&outcome, self.budgets.keep_up);
+        let found = node.health().state_from_empty_list(&outcome, self.budgets.keep_up);
         if let Some(state) = found {
             node.note_relay(state);
         }
     }
 }
 
-/// Asks about the relay of `node` for ever.
+/// Checks the relay of `node` periodically.
 pub(crate) async fn watch_relay(supervision: Arc<Supervision>, node: Arc<Node>) {
     loop {
         let is_at_work = node.health().verified_head().is_some();

@@ -1,6 +1,7 @@
 //! How long the requests to one beacon node took, for metrics.
 //!
-//! **Bound**: [`MAX_KINDS`] combinations of call and status; a failure with a further one is counted under status 0.
+//! **Bound**: [`MAX_KINDS`] combinations of call and status; a failure with a further one is counted under
+//! status 0.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use types::timings::Timings;
 
 const MAX_KINDS: usize = 128;
 
-/// Requests that are counted together.
+/// The labels of a request metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RequestKind {
     /// The name of the call.

@@ -1,18 +1,18 @@
-//! One number for one node: how far it is from a perfect one. The order of asking follows it, the lowest first.
+//! A penalty score for each beacon node. Nodes are asked in the order of their scores, lowest first.
 //!
-//! The number is a sum of penalties, in integers. Each is capped below one unit of the row above, so that a graver fault always
-//! outweighs any number of lesser ones:
+//! The number is a sum of penalties, in integers. Each is capped below one unit of the row above, so that a
+//! graver fault always outweighs any number of lesser ones:
 //!
 //! | Fault | Unit | For each | Cap |
 //! |---|---|---|---|
-//! | not in step | 1,000,000,000 | 1: head not verified by an execution client; 2: syncing; 3: no word from it | 3 |
-//! | head age | 1,000,000 | slot behind the best head of all nodes; the first is free, as a node may lag for a moment | 499 |
-//! | sync distance | 1,000,000 | slot behind the clock by its own word; the first 4 are free, as in the reference's health check | 499 |
+//! | not in step | 1,000,000,000 | 1: head not verified; 2: syncing; 3: no response | 3 |
+//! | head age | 1,000,000 | slot behind the best head of all nodes; 1 is free, for brief lag | 499 |
+//! | sync distance | 1,000,000 | reported slot behind; 4 are free, as in the Go node's health check | 499 |
 //! | errors | 100,000 | eighth of its last calls that failed through its fault | 8 |
 //! | latency | 1,000 | factor of four over a millisecond, so that jitter does not change the order | 31 |
 //! | position | 1 | place in `beacon.urls`: among equals the operator's order holds | 15 |
 //!
-//! A node that was not found to be on our chain has no score: it is never asked.
+//! A node that is not known to be on our chain has no score, and is never asked.
 
 use crate::node::health::Health;
 use std::fmt;
@@ -43,7 +43,7 @@ impl fmt::Display for Score {
 }
 
 impl Score {
-    /// The score of a node in this condition, given the best head of all nodes and its place in the configuration.
+    /// Scores a beacon node by its health, the best head of all nodes, and its position in the configuration.
     #[must_use]
     pub fn of(health: &Health, best_head: Option<Slot>, position: usize) -> Self {
         let penalties = [

@@ -1,17 +1,17 @@
-//! The nodes of one configuration, with the tasks that look after them.
+//! The configured beacon nodes, with the tasks that supervise them.
 
 use crate::belief::{Belief, Report};
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
 use crate::node::chain::slot_now;
 use crate::node::health::Identity;
-use crate::node::informed::keep_informed;
-use crate::node::optimism::review;
+use crate::node::informed::keep_recipients_current;
+use crate::node::optimism::recheck_optimistic;
 use crate::node::relay::watch_relay;
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::OTHER_BRANCH;
 use crate::node::supervise::{Supervision, supervise};
-use crate::node::timekeeper::keep_time;
+use crate::node::timekeeper::watch_clock;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -20,13 +20,13 @@ use types::Slot;
 
 const POLL: Duration = Duration::from_millis(20);
 
-/// Why other nodes cannot replace those in use.
+/// Why new beacon nodes cannot be put to use.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplaceError {
-    /// Their addresses cannot be used.
+    /// Their URLs are invalid.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// One is on another chain.
+    /// A node's chain is wrong.
     #[error(transparent)]
     Chain(#[from] ChainError),
     /// Too few can serve duties; holds the reasons.
@@ -38,7 +38,7 @@ pub enum ReplaceError {
 #[derive(Debug)]
 pub struct NodeSet {
     pub(crate) nodes: Arc<[Arc<Node>]>,
-    /// So many must have the same checkpoints.
+    /// Nodes that must agree on checkpoints.
     pub(crate) agreement: usize,
     _tasks: JoinSet<()>,
 }
@@ -48,25 +48,26 @@ impl NodeSet {
         let mut tasks = JoinSet::new();
         for node in &nodes {
             tasks.spawn(supervise(Arc::clone(supervision), Arc::clone(node)));
-            tasks.spawn(review(Arc::clone(supervision), Arc::clone(node)));
-            tasks.spawn(keep_informed(Arc::clone(supervision), Arc::clone(node)));
+            tasks.spawn(recheck_optimistic(Arc::clone(supervision), Arc::clone(node)));
+            tasks.spawn(keep_recipients_current(Arc::clone(supervision), Arc::clone(node)));
             if settings.watches_relays {
                 tasks.spawn(watch_relay(Arc::clone(supervision), Arc::clone(node)));
             }
-            tasks.spawn(keep_time(supervision.budgets.clone(), Arc::clone(node)));
+            tasks.spawn(watch_clock(supervision.budgets.clone(), Arc::clone(node)));
         }
         Self { nodes: nodes.into(), agreement: settings.agreement, _tasks: tasks }
     }
 
-    /// Starts a set and waits until all of its nodes are ready. After `patience`, as many as must agree are enough.
+    /// Starts a set and waits until all its nodes are ready. After `max_wait`, `beacon.agreement` nodes are
+    /// enough.
     pub(crate) async fn ready(
         settings: &Settings,
         supervision: &Arc<Supervision>,
-        patience: Duration,
+        max_wait: Duration,
     ) -> Result<Self, ReplaceError> {
         let set = Self::start(build_nodes(settings)?, settings, supervision);
         let began = Instant::now();
-        while !set.problems(supervision)?.is_empty() && began.elapsed() < patience {
+        while !set.problems(supervision)?.is_empty() && began.elapsed() < max_wait {
             sleep(POLL).await;
         }
         let problems = set.problems(supervision)?;
@@ -76,7 +77,8 @@ impl NodeSet {
         Ok(set)
     }
 
-    /// The chosen head and each node's standing now. A head after `horizon` is not believed, nor one of the future.
+    /// Computes the chosen head and each node's standing. Heads after `horizon`, or in the future, are
+    /// ignored.
     pub(crate) fn belief(&self, supervision: &Supervision, horizon: Option<Slot>) -> Belief {
         let (spec, now) = (supervision.agreement.spec(), std::time::Instant::now());
         let report = |node: &Arc<Node>| {

@@ -1,4 +1,4 @@
-//! How to reach the beacon nodes: checked once, at the start.
+//! Beacon node connection settings, validated at startup.
 
 use crate::http::Http;
 use crate::http::address::Address;
@@ -11,25 +11,27 @@ use std::sync::Arc;
 use std::time::Duration;
 use url::Url;
 
-/// Most nodes that can be configured. Each holds an event stream and gets every submission.
+/// Maximum number of beacon nodes. Each has an event stream and gets every submission.
 pub const MAX_NODES: usize = 16;
 /// How to reach the beacon nodes.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Addresses, http or https, 1 to [`MAX_NODES`]. The best one is read from; among equals the first.
+    /// 1 to [`MAX_NODES`] http or https URLs. Reads use the best node; ties go to the first.
     pub urls: Vec<String>,
-    /// What calls may cost.
+    /// Call time limits.
     pub budgets: Budgets,
-    /// So many nodes must have the same checkpoints before their attestation data are voted for; 1 to the number of addresses.
+    /// Number of beacon nodes that must agree on the checkpoints before attestation data is used; 1 to the
+    /// number of URLs.
     pub agreement: usize,
     /// Connections kept open at each node beside those in use, so that no submission waits for a handshake.
     pub spare_connections: usize,
-    /// Whether each node is asked from time to time if its relay answers: for those who want builders' blocks.
+    /// Whether to check periodically that each beacon node's relay responds. Needed only for builders'
+    /// blocks.
     pub watches_relays: bool,
 }
 
 impl Settings {
-    /// The usual settings of a network with this slot length.
+    /// Default settings for a network with this slot length.
     #[must_use]
     pub fn new(urls: Vec<String>, slot: Duration) -> Self {
         Self {

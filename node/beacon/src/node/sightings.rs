@@ -1,8 +1,8 @@
-//! When a node was seen to have reached which slot, and whether that shows the `Date` of its answers to be wrong, as a proxy's may be
+//! Records when a beacon node reached each slot, to detect a wrong `Date` header, such as a proxy may send
 //! (`decisions/0031-clock-offset.md`).
 //!
-//! The moments are kept on the steady clock and turned into wall clock time when they are judged. So they last through empty slots, and
-//! after a step of our clock they speak against our clock at once.
+//! Times are kept on the monotonic clock and converted to wall clock time when evaluated. So they stay valid
+//! through empty slots, and reveal a step of our own clock at once.
 
 use crate::http::clock_offset::ClockOffset;
 use crate::node::health::SyncState;
@@ -11,23 +11,23 @@ use std::time::Instant;
 use types::Slot;
 use types::rules::BeaconSpec;
 
-/// Heads that are kept, and as many sync reports.
+/// Number of heads, and of sync reports, kept.
 const KEPT: usize = 32;
-/// So many heads in a row must have been on time by our clock, and late by the date.
+/// Consecutive heads that must be on time by our clock but late by `Date` headers.
 const IN_A_ROW: usize = 3;
-/// How long before its slot a node takes a block (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
+/// How early a beacon node accepts a block (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
 const DISPARITY_MICROS: i128 = 500_000;
-/// A date is wrong when it is this far behind what is proven.
+/// A `Date` is wrong if it lags the proven time by this much.
 const MARGIN_MICROS: i128 = 500_000;
-/// The steady clock runs fast by at most one part in so many.
+/// The monotonic clock gains at most one part in this many.
 const DRIFT: i128 = 2_000;
 
-/// The node's clock had reached this slot.
+/// Evidence that a node reached a slot.
 #[derive(Debug, Clone, Copy)]
 struct Sighting {
     slot: Slot,
     at: Instant,
-    /// The last moment at which it is known not to have told so.
+    /// The last time the node is known not to have reported it.
     absent_at: Option<Instant>,
 }
 
@@ -35,11 +35,11 @@ struct Sighting {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sightings {
     heads: VecDeque<Sighting>,
-    /// Head and distance of a sync report add up to the node's present slot, or to an earlier one.
+    /// Head slot plus sync distance of each report: the node's current slot, or an earlier one.
     reports: VecDeque<Sighting>,
 }
 
-/// One moment on both of our clocks, and the slots of the chain; all in microseconds.
+/// One instant on both our clocks, with genesis time and slot length (microseconds).
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Times {
     steady: Instant,
@@ -59,19 +59,20 @@ impl Times {
         i128::try_from(self.steady.saturating_duration_since(at).as_micros()).unwrap_or(i128::MAX)
     }
 
-    /// How long after the start of a slot a moment was, by our wall clock as it is set now.
+    /// Microseconds from the start of `slot` to `at`, by our wall clock as it is set now.
     fn since_start(self, slot: Slot, at: Instant) -> i128 {
         let start = self.genesis.saturating_add(self.slot.saturating_mul(slot.0.into()));
         self.wall.saturating_sub(self.age(at)).saturating_sub(start)
     }
 
-    /// Whether it may have been within its own slot by our clock. A report tells of a head up to a slot after it came.
+    /// Whether the head may have arrived within its slot by our clock. A sync report can show it up to a slot
+    /// later.
     fn is_on_time(self, seen: &Sighting) -> bool {
         self.since_start(seen.slot, seen.at) < self.slot.saturating_mul(2)
             && seen.absent_at.is_none_or(|at| self.since_start(seen.slot, at) < self.slot)
     }
 
-    /// The most that our clock can be ahead of the node's.
+    /// Upper bound on how far our clock leads the node's.
     fn most_ahead(self, seen: &Sighting) -> i128 {
         let doubt = DISPARITY_MICROS.saturating_add(self.age(seen.at) / DRIFT);
         self.since_start(seen.slot, seen.at).saturating_add(doubt)
@@ -79,17 +80,17 @@ impl Times {
 }
 
 impl Sightings {
-    /// An event told of a head.
+    /// Records a head event.
     pub fn note_event(&mut self, slot: Slot, at: Instant) {
         self.note_head(Sighting { slot, at, absent_at: Some(at) });
     }
 
-    /// A sync report came.
+    /// Records sync state.
     pub fn note_report(&mut self, sync: SyncState, asked: Instant, at: Instant) {
         let absent_at = self.reports.back().and_then(|report| report.absent_at);
         self.note_head(Sighting { slot: sync.head_slot, at, absent_at });
         let slot = sync.head_slot.saturating_add(sync.distance);
-        // The node's clock was set back. What it told before would speak against a clock of ours that is right.
+        // The node's clock was set back, so its earlier reports would make our correct clock look wrong.
         let has_later = |all: &VecDeque<Sighting>| all.iter().any(|seen| seen.slot > slot);
         if has_later(&self.reports) && !has_later(&self.heads) {
             self.reports.clear();
@@ -103,7 +104,7 @@ impl Sightings {
         }
     }
 
-    /// Whether the dates that gave this offset are wrong. Never, unless the sightings also speak for our own clock.
+    /// Whether the sightings prove the `Date` headers behind `offset` wrong, and also support our own clock.
     pub fn contradict(&self, offset: ClockOffset, times: Times) -> bool {
         let all = || self.heads.iter().chain(&self.reports);
         let is_early = |seen: &Sighting| times.since_start(seen.slot, seen.at) < -DISPARITY_MICROS;

@@ -1,5 +1,6 @@
-//! The stream of a node's slashings. It has a connection of its own, so that a node which refuses these topics, or sends megabytes under them,
-//! loses no head. Nothing that happens here counts against the node: no duty depends on it.
+//! Streams a beacon node's slashing events. A separate connection ensures that no head is lost if the node
+//! rejects these topics or sends megabytes. Failures here do not count against the node: no duty depends on
+//! them.
 
 use crate::http::call::Call;
 use crate::http::error::{CallError, NodeName};
@@ -13,21 +14,21 @@ use tokio::sync::{broadcast, mpsc};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-/// Slashings of blocks that wait for the listener; beyond that the oldest is dropped. A block has 18 at most.
+/// Queue capacity for slashings found in blocks; when full, the oldest is dropped. A block has 18 at most.
 pub(crate) const BLOCK_SLASHINGS: usize = 64;
-/// Health probes after which a node that has refused the topics is asked again.
+/// Retry delay after a node rejects the topics, in health probe intervals.
 const REFUSED_PROBES: u32 = 25;
 
-/// A slashing, on a beacon node's word.
+/// An unverified slashing report.
 #[derive(Debug, Clone)]
 pub struct HeardSlashing {
-    /// The node whose event it was; none if it was in a block.
+    /// The node that sent the event; `None` if from a block.
     pub node: Option<(NodeId, NodeName)>,
-    /// What is claimed.
+    /// The slashing.
     pub slashing: Arc<Slashing>,
 }
 
-/// What [`crate::BeaconNodes::slashings`] hears.
+/// Output of [`crate::BeaconNodes::slashings`].
 #[derive(Debug)]
 pub struct Slashings {
     pub(crate) of_events: mpsc::Receiver<HeardSlashing>,
@@ -35,7 +36,7 @@ pub struct Slashings {
 }
 
 impl Slashings {
-    /// The next one; `None` when the beacon nodes are given up. Cancelling it loses nothing.
+    /// Waits for the next slashing; `None` once the beacon nodes are dropped. Cancel-safe.
     pub async fn next(&mut self) -> Option<HeardSlashing> {
         loop {
             tokio::select! {
@@ -52,7 +53,7 @@ impl Slashings {
     }
 }
 
-/// Runs for ever. A full queue holds up this node's stream alone, and the nodes take turns at it.
+/// Keeps the slashing stream open. A full queue blocks only this stream; the nodes take turns.
 pub(crate) async fn keep_open(node: &Node, supervision: &Supervision, out: &mpsc::Sender<HeardSlashing>) {
     let (budgets, mut was_refused) = (&supervision.budgets, false);
     loop {
@@ -81,13 +82,13 @@ async fn read_stream(
     let path = format!("/eth/v1/events?topics={SLASHING_TOPICS}");
     let mut response = node.http.open_stream(&path, deadline).await?;
     let (mut parser, mut frames) = (Parser::bounded(MAX_SLASHING_FRAME), Vec::new());
-    while let Some(chunk) = response.chunk().await.map_err(|error| crate::http::transport(&error))? {
+    while let Some(chunk) = response.chunk().await.map_err(|error| crate::http::transport_error(&error))? {
         parser.push(&chunk, 0, &mut frames).map_err(CallError::malformed)?;
         for frame in std::mem::take(&mut frames) {
             match spawn_blocking(move || Slashing::read(&frame)).await.map_err(CallError::malformed)? {
                 Ok(Some(slashing)) => {
                     let node = Some((node.id, node.name.clone()));
-                    // Whoever drops the receiver ends this task too.
+                    // Dropping the receiver ends this task too.
                     let _ = out.send(HeardSlashing { node, slashing: Arc::new(slashing) }).await;
                 }
                 Ok(None) => {}

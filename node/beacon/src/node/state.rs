@@ -1,4 +1,4 @@
-//! Questions about the node itself: its version, and whether it is in step with the chain.
+//! Requests for a beacon node's own state: its version and sync status.
 
 use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
@@ -27,10 +27,10 @@ pub(crate) fn read_version(reply: &Reply) -> Result<String, CallError> {
     Ok(printable(&answer.data.version, "", 100))
 }
 
-/// Asks the node at `url` for its version and nothing else, whichever chain it is on.
+/// Fetches only the version of the beacon node at `url`, whichever chain it is on.
 ///
 /// # Errors
-/// Why it gave none.
+/// The reason.
 pub async fn version(url: &Url, timeout: Duration) -> Result<String, String> {
     let http = Http::new(url, timeout, timeout).map_err(|error| error.to_string())?;
     let reply = http.send(&version_request(), Instant::now() + timeout).await;

@@ -1,4 +1,4 @@
-//! The condition of the beacon nodes as it is shown.
+//! The status of the beacon nodes, for display.
 
 use crate::belief::{Belief, Standing};
 use crate::http::clock_offset::ClockOffset;
@@ -15,20 +15,20 @@ use common::time::unix_micros;
 use std::time::Instant;
 use types::Slot;
 
-/// What to tell of a node that follows another branch.
+/// Advice for a beacon node on another branch.
 pub(crate) const OTHER_BRANCH: &str = "beacon nodes are on different branches: this one is not used. Find out which branch is valid, \
  and list a node of that branch first in beacon.urls";
 
-/// All nodes, in the order in which they would be asked now; those that are never asked come last.
+/// The status of all beacon nodes, in the order in which they would be asked; unusable ones last.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Status {
     /// One entry per configured node.
     pub nodes: Vec<NodeStatus>,
-    /// So many nodes must agree on a vote (`beacon.agreement`).
+    /// Number of nodes that must agree (`beacon.agreement`).
     pub agreement: usize,
-    /// The slot of our clock, once the chain is known.
+    /// The current slot, once the chain is known.
     pub slot: Option<Slot>,
-    /// Events dropped because the conductor did not keep up.
+    /// Events dropped because the subscriber fell behind.
     pub events_dropped: u64,
 }
 
@@ -37,43 +37,45 @@ pub struct Status {
 pub struct NodeStatus {
     /// Scheme, host and port.
     pub name: NodeName,
-    /// The version that it reports, once it has answered.
+    /// The reported client version, once it is known.
     pub version: Option<String>,
-    /// Why it cannot serve duties now; `None` when it can.
+    /// Why the node cannot serve duties; `None` if it can.
     pub not_ready_because: Option<String>,
-    /// It is not ready only because its first answers are still to come.
+    /// The node is unready only because it has not responded yet.
     pub is_awaited: bool,
-    /// It is not ready only because a call has just failed or its head has just turned optimistic, and it is being probed.
+    /// The node is unready only because a call just failed or its head just turned optimistic; it is being
+    /// probed.
     pub is_doubted: bool,
-    /// The newest head seen at it.
+    /// The node's newest head.
     pub head_slot: Option<Slot>,
-    /// How its chain compares with the chosen one, up to the slot before this.
+    /// How its chain compares with the chosen one, up to the previous slot.
     pub standing: Standing,
-    /// It reports to be syncing; `None` while unknown.
+    /// Whether it is syncing; `None` while unknown.
     pub syncing: Option<bool>,
     /// Its execution client is offline or has not verified the head; `None` while unknown.
     pub optimistic: Option<bool>,
     /// Smoothed time of small calls, in microseconds.
     pub latency_micros: Option<u64>,
-    /// Share of its last calls that failed through its fault, in thousandths.
+    /// Rate of recent calls failed by the node's fault, in thousandths.
     pub failed_permille: u64,
-    /// How far it is from a perfect node; the lowest is asked first. `None` while it is not known to be on our chain, or left out at a fork.
+    /// The penalty score; the lowest is asked first. `None` if the node is not known to be on our chain, or
+    /// is excluded at a fork.
     pub score: Option<Score>,
-    /// How far our clock is ahead of this node's, once enough of its answers were dated.
+    /// How far our clock is ahead of this node's, once there are enough `Date` samples.
     pub clock: Option<ClockOffset>,
-    /// What its dates say of our clock while blocks contradict them; `clock` is `None` then.
+    /// The offset by its `Date` headers, if blocks contradict them; `clock` is `None`.
     pub wrong_date: Option<ClockOffset>,
-    /// That it lacks a fork which is followed, and what to do.
+    /// Advice, if the node lacks a fork that we follow.
     pub outdated: Option<String>,
-    /// Whether it can get builders' blocks.
+    /// The state of the node's MEV relay.
     pub relay: RelayState,
-    /// Why it did not take the fee recipients last time; `None` once it has, and while it is down or syncing.
+    /// Why the node last rejected the fee recipients; `None` once accepted, and while it is down or syncing.
     pub fee_recipients_refused: Option<String>,
-    /// Its event stream does not tell of its heads, whichever topics are asked for.
+    /// Whether the node's event stream misses heads with every set of topics.
     pub lacks_events: bool,
 }
 
-/// A trouble of one node that stops no duty.
+/// A node's problem that stops no duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Note {
     /// Its kind.
@@ -112,7 +114,7 @@ impl NodeStatus {
         let score = supervision.may_ask(node).then(|| node.score(belief.head()));
         let other_branch = || belief.is_other_branch(node.id).then(|| OTHER_BRANCH.to_owned());
         let not_ready_because = supervision.why_not_ready(node).or_else(other_branch);
-        let outdated = supervision.lack(node).map(|lack| lack.to_string());
+        let outdated = supervision.missing_fork(node).map(|lack| lack.to_string());
         let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
         let (is_gloas, fee_recipients_refused) =
             (supervision.is_gloas(), supervision.recipients_refused(node));
@@ -150,7 +152,7 @@ impl NodeStatus {
         }
     }
 
-    /// That its dates are wrong, and what to do.
+    /// Describes a wrong `Date`, with advice.
     #[must_use]
     pub fn date_problem(&self) -> Option<String> {
         let ahead = self.wrong_date?.ahead_micros;
@@ -164,7 +166,7 @@ impl NodeStatus {
         ))
     }
 
-    /// That it lacks blocks. Without events its head is known too late to tell.
+    /// Describes the node's lag. Without events its head is known too late.
     fn lag(&self) -> Option<String> {
         let is_told =
             self.standing == Standing::Behind && !self.lacks_events && self.not_ready_because.is_none();
@@ -181,14 +183,15 @@ impl NodeStatus {
 }
 
 impl Status {
-    /// Whether as many nodes as must agree can serve duties now.
+    /// Whether `beacon.agreement` nodes can serve duties now.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic, behind, on another branch or lacks a fork, a wrong `Date`, a block of the future, no events, no relay
-    /// or a failing one, refused fee recipients.
+    /// Trouble that stops no duty: a spare node that is optimistic, behind, on another branch or lacks a
+    /// fork, a wrong `Date`, a block of the future, no events, no relay or a failing one, refused fee
+    /// recipients.
     #[must_use]
     pub fn notes(&self) -> Vec<Note> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
@@ -224,7 +227,7 @@ impl Status {
         notes
     }
 
-    /// That a node which answers is more than a slot ahead both of our clock and of another node, and what to do.
+    /// Describes a responsive node more than a slot ahead of both our clock and another node, with advice.
     fn future_block(&self, node: &NodeStatus) -> Option<String> {
         let head_of = |node: &NodeStatus| node.score.and(node.head_slot);
         let measure = self.nodes.iter().filter_map(head_of).min()?.max(self.slot?);

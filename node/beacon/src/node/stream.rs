@@ -1,14 +1,15 @@
-//! Event streams: one connection per node, kept alive for as long as somebody listens.
+//! Event streams: one connection per beacon node, kept open while there is a subscriber.
 //!
-//! Every node is followed, and whichever tells an event first is believed; the same event from another node is dropped, and so are those of a node on another branch. A head that
-//! no execution client of its node has verified is another event than the same head verified: the first must not hide the second. The
-//! event names its node, so that the attestation data for a head can be asked of a node that has that head. Delivery goes
-//! through one bounded queue: when the conductor does not keep up the newest event is dropped and counted, and the clock starts
-//! the duty instead. An ended stream is opened again after a pause, and so is one that does not tell of a head which the health probe
-//! has seen at its node; silence alone is no sign, since slots may be empty. What was missed shows in the next head event.
+//! The first node to send an event wins; duplicates are dropped, as are events from a node on another branch.
+//! An optimistic head and the same head verified are different events, so that the first does not hide the
+//! second. An event names its node, so that attestation data can be requested from a node that has that head.
+//! Delivery goes through one bounded queue: if the subscriber does not keep up, the newest event is dropped
+//! and counted, and the clock starts the duty instead. A closed stream is reopened after a delay, as is one
+//! that misses a head that the health probe has seen; silence alone proves nothing, since slots may be empty.
+//! The next head event makes up for missed ones.
 //!
-//! A node that does not know one topic may refuse all with any status, close the stream, or leave it open and silent. So after a stream that
-//! has told no head at all the other set of topics is tried.
+//! A node that does not know one topic may reject all with any status, close the stream, or leave it open and
+//! silent. So after a stream without any head event, the other set of topics is tried.
 
 use crate::http::call::Call;
 use crate::http::error::CallError;
@@ -32,19 +33,19 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep};
 use types::{Root, Slot};
 
-/// Events that wait for the conductor. A chain sends one to three a slot.
+/// Event queue capacity. A chain sends one to three events per slot.
 pub const EVENT_QUEUE: usize = 64;
-/// Events remembered to recognise them from the next node: some twenty slots' worth.
+/// Events remembered for deduplication across nodes: some twenty slots' worth.
 const REMEMBERED: usize = 64;
 
-/// What to tell of a node whose heads are never told.
+/// Advice for a node that sends no head events.
 pub(crate) const NO_EVENTS: &str = "no events: its event stream misses new heads, so attestations start late unless another beacon node reports them. Allow /eth/v1/events \
  through every proxy, unbuffered";
 
 /// The streams of replaced nodes stay open this long, so that no head is missed while the new ones open.
 const OVERLAP: Duration = Duration::from_secs(1);
 
-/// With a slot or an epoch and a block, it identifies an event across nodes.
+/// An event's kind. With its slot or epoch and block, it detects duplicates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Topic {
     /// A head that is not verified.
@@ -54,7 +55,7 @@ enum Topic {
     Finalized,
 }
 
-/// What all streams of one subscription share.
+/// The deduplicating queue of a subscription.
 #[derive(Debug)]
 pub(crate) struct Sink {
     seen: Mutex<VecDeque<(Topic, u64, Root)>>,
@@ -69,7 +70,7 @@ impl Sink {
         (Arc::new(Self { seen, out, dropped }), events)
     }
 
-    /// Passes an event on, unless another node told it already.
+    /// Queues an event, unless another node already sent it.
     fn deliver(&self, event: BeaconEvent) {
         if !self.is_new(&event.kind) {
             return;
@@ -101,7 +102,7 @@ impl Sink {
     }
 }
 
-/// Follows the configured nodes until nobody listens any more.
+/// Streams all nodes' events until the receiver is dropped.
 pub(crate) async fn follow(sets: watch::Receiver<NodeSet>, supervision: Arc<Supervision>, sink: Arc<Sink>) {
     let stream = |node: Arc<Node>| {
         let (supervision, sink, sets) = (Arc::clone(&supervision), Arc::clone(&sink), sets.clone());
@@ -158,7 +159,7 @@ async fn keep_open(node: &Node, supervision: &Supervision, deliver: &impl Fn(Bea
         if watch.has_failed {
             if !watch.has_heard {
                 topics.reverse();
-                note_deaf(node);
+                record_missed_heads(node);
             } else {
                 node.went_silent.notify_waiters();
             }
@@ -169,7 +170,7 @@ async fn keep_open(node: &Node, supervision: &Supervision, deliver: &impl Fn(Bea
     }
 }
 
-fn note_deaf(node: &Node) {
+fn record_missed_heads(node: &Node) {
     let mut health = node.health();
     let was_known = health.lacks_events();
     health.deaf_streams = health.deaf_streams.saturating_add(1);
@@ -178,31 +179,32 @@ fn note_deaf(node: &Node) {
     }
 }
 
-/// Whether the streams under one set of topics still tell what their node knows. It outlasts those that end by themselves.
+/// Detects an event stream that misses its node's heads, for one set of topics. It is kept across ordinary
+/// reconnects.
 #[derive(Debug)]
 struct StreamWatch {
     told: Option<Slot>,
     missing_since: Option<Instant>,
-    /// It has told of some head.
+    /// A head event arrived.
     has_heard: bool,
-    /// It has been found deaf.
+    /// A head was missed.
     has_failed: bool,
 }
 
 impl StreamWatch {
-    /// For a stream that is opened now: what its node had before is not missing.
+    /// Starts watching a new stream; heads up to `head` do not count as missed.
     const fn new(head: Option<Slot>) -> Self {
         Self { told: head, missing_since: None, has_heard: false, has_failed: false }
     }
 
-    /// The stream told of a head.
-    fn hear(&mut self, head: Slot) {
+    /// Records a head event.
+    fn record_head(&mut self, head: Slot) {
         self.told = self.told.max(Some(head));
         self.has_heard = true;
     }
 
-    /// Looks at the head that the node has by its own word: true if it is missing here for `limit`.
-    fn is_deaf(&mut self, head: Option<Slot>, now: Instant, limit: Duration) -> bool {
+    /// Whether the stream has missed `head`, the node's reported head, for at least `limit`.
+    fn has_missed_head(&mut self, head: Option<Slot>, now: Instant, limit: Duration) -> bool {
         if head <= self.told {
             self.missing_since = None;
             return false;
@@ -212,7 +214,7 @@ impl StreamWatch {
     }
 }
 
-/// Opens a stream under the first set of topics, or under the second where the node refuses that.
+/// Opens a stream with the first set of topics, or with the second if the node rejects that.
 async fn open(node: &Node, topics: [&str; 2], deadline: Instant) -> Result<Response, CallError> {
     let [first, second] = topics.map(|topics| format!("/eth/v1/events?topics={topics}"));
     match node.http.open_stream(&first, deadline).await {
@@ -223,7 +225,8 @@ async fn open(node: &Node, topics: [&str; 2], deadline: Instant) -> Result<Respo
     }
 }
 
-/// Remembers a head, before anybody is told of it. An event that does not say whether it is verified leaves that open.
+/// Records a head before its event is delivered. If the event does not say whether it is verified, that stays
+/// unknown.
 fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: bool) {
     supervision.heads.note(head.block, head.slot);
     if head.execution_optimistic {
@@ -236,7 +239,7 @@ fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: b
     }
 }
 
-/// Reads one stream to its end; says why it ended.
+/// Reads a stream and returns why it ended.
 async fn read_stream(
     node: &Node,
     supervision: &Supervision,
@@ -247,32 +250,32 @@ async fn read_stream(
     let budgets = &supervision.budgets;
     let deadline = Instant::now() + budgets.of(Call::Events).total;
     let mut looks = interval(budgets.events_look);
-    let is_deaf = |watch: &mut StreamWatch| {
+    let has_missed_head = |watch: &mut StreamWatch| {
         let health = node.health();
-        // Nodes that catch up tell of no heads, and the first that is known of a node came before the stream.
+        // A syncing node sends no head events, and a node's first known head predates the stream.
         if health.verified_head().is_none() || watch.told.is_none() {
             watch.told = watch.told.max(health.head_slot);
         }
         // Topics that have never worked are given up sooner.
         let limit = if watch.has_heard { budgets.events_deaf } else { budgets.events_deaf / 8 };
-        watch.is_deaf(health.head_slot, Instant::now(), limit)
+        watch.has_missed_head(health.head_slot, Instant::now(), limit)
     };
     let deaf = || CallError::Broken("the event stream missed a new head".into());
-    if is_deaf(watch) {
+    if has_missed_head(watch) {
         return deaf();
     }
     let mut opening = pin!(open(node, topics, deadline));
     let opened = loop {
         tokio::select! {
             opened = &mut opening => break opened,
-            _ = looks.tick() => if is_deaf(watch) { return deaf() },
+            _ = looks.tick() => if has_missed_head(watch) { return deaf() },
         }
     };
     let mut response = match opened {
         Ok(response) => response,
         Err(error) => {
             node.note_failure(Call::Events, &error);
-            // What it gets while it is down is not missing.
+            // Heads imported while down are not missed.
             if error.is_transport() {
                 *watch = StreamWatch::new(node.health().head_slot);
             }
@@ -289,14 +292,14 @@ async fn read_stream(
         let read = tokio::select! {
             read = response.chunk() => read,
             _ = looks.tick() => {
-                if is_deaf(watch) {
+                if has_missed_head(watch) {
                     return deaf();
                 }
                 continue;
             }
         };
         let chunk = match read {
-            Err(error) => return crate::http::transport(&error),
+            Err(error) => return crate::http::transport_error(&error),
             Ok(None) => return CallError::Broken("the beacon node closed the stream".into()),
             Ok(Some(chunk)) => chunk,
         };
@@ -316,16 +319,16 @@ async fn read_stream(
                 if head.execution_optimistic && supervision.is_gloas() && supervision.may_ask(node) {
                     let is_following = !node.health().is_syncing();
                     head.execution_optimistic =
-                        !(is_following && supervision.examine(node, head.block).await);
+                        !(is_following && supervision.inspect_optimistic(node, head.block).await);
                 }
                 if head.execution_optimistic {
-                    node.doubt();
+                    node.set_optimistic();
                 } else if node.health().verified_head().is_none() {
-                    // It may have caught up: its sync report will say.
+                    // The node may have caught up, so probe it now.
                     node.trouble.notify_one();
                 }
                 node.health().note_head(head.slot, std::time::Instant::now());
-                watch.hear(head.slot);
+                watch.record_head(head.slot);
             }
             if !supervision.may_ask(node) {
                 continue;
@@ -365,13 +368,16 @@ mod tests {
         let (start, limit) = (Instant::now(), Duration::from_secs(6));
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut watch = StreamWatch::new(Some(Slot(7)));
-        assert!(!watch.is_deaf(Some(Slot(7)), at(100), limit), "no block for a long time");
-        assert!(!watch.is_deaf(Some(Slot(8)), at(101), limit), "the probe may be faster than the event");
-        watch.hear(Slot(8));
-        assert!(!watch.is_deaf(Some(Slot(8)), at(108), limit));
-        assert!(!watch.is_deaf(Some(Slot(9)), at(109), limit));
-        assert!(watch.is_deaf(Some(Slot(10)), at(115), limit), "9 was never told");
-        assert!(!StreamWatch::new(None).is_deaf(None, at(0), limit));
+        assert!(!watch.has_missed_head(Some(Slot(7)), at(100), limit), "no block for a long time");
+        assert!(
+            !watch.has_missed_head(Some(Slot(8)), at(101), limit),
+            "the probe may be faster than the event"
+        );
+        watch.record_head(Slot(8));
+        assert!(!watch.has_missed_head(Some(Slot(8)), at(108), limit));
+        assert!(!watch.has_missed_head(Some(Slot(9)), at(109), limit));
+        assert!(watch.has_missed_head(Some(Slot(10)), at(115), limit), "9 was never told");
+        assert!(!StreamWatch::new(None).has_missed_head(None, at(0), limit));
     }
 
     #[test]

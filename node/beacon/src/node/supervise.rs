@@ -1,14 +1,16 @@
-//! Supervises one node in the background: is it reachable, on our chain, synced, and are its connections open?
+//! Supervises one node in the background: is it reachable, on our chain, synced, and are its connections
+//! open?
 //!
-//! A node is verified (genesis and configuration) when it is first reached, when it comes back after having been lost, and every
-//! few minutes, as another chain may have been started at the same address. Whoever asks a lost node something before its supervisor has
-//! seen it again asks first who it is. Between these it is probed once a slot, or at once
-//! after a call failed through its fault. Every second probe, and each after trouble, also opens the spare connections that the next duty will want. A node that was
-//! lost, or is reached for the first time, is told the fee recipients that the others know already: it may build a block before they
-//! are told anew.
+//! A node's genesis and configuration are verified when it is first reached, when it comes back after being
+//! lost, and every few minutes, as another chain may have been started at the same URL. A request to a lost
+//! node verifies it first, if its supervisor has not yet. In between, the node is probed once per slot, or at
+//! once after a call failed through its fault. Every second probe, and each after a failure, also opens the
+//! spare connections for the next duty. A node that comes back, or is reached for the first time, is sent the
+//! current fee recipients: it may build a block before the next regular update.
 //!
-//! A node that has just turned optimistic is probed sooner, as that often passes in a moment. One that is syncing is spared: no spare
-//! connections, no probe for each failed call, and a pause before a call that it refused is made again.
+//! A node that has just turned optimistic is probed sooner, as that often passes in a moment. A syncing node
+//! gets less load: no spare connections, no probe for each failed call, and a delay before a rejected call is
+//! retried.
 
 use crate::http::call::{Budgets, Call};
 use crate::http::error::CallError;
@@ -16,8 +18,8 @@ use crate::http::slashing::Slashing;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::{Agreement, Expectations};
-use crate::node::chain::{self, Reported};
-use crate::node::forks::{self, Lack};
+use crate::node::chain::{self, ReportedChain};
+use crate::node::forks::{self, MissingFork};
 use crate::node::heads::Heads;
 use crate::node::health::{Identity, SyncState};
 use crate::node::informed::Preparations;
@@ -31,25 +33,25 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep};
 
-/// What the supervisors of all nodes share.
+/// State shared by all node supervisors.
 #[derive(Debug)]
 pub(crate) struct Supervision {
     pub budgets: Budgets,
     pub agreement: Agreement,
     pub heads: Arc<Heads>,
     pub verdicts: Verdicts,
-    /// Connections that lie open at each node after a probe.
+    /// Connections left open to each node after a probe.
     pub spare_connections: usize,
-    /// What every node was told last of the fee recipients.
+    /// The fee recipients last sent to all beacon nodes.
     pub preparations: Mutex<Preparations>,
-    /// Counts the nodes that may not know what all are to know: they came back, or did not take it.
+    /// Incremented when a beacon node may lack duty preparations: it came back, or rejected them.
     pub uninformed: watch::Sender<u64>,
-    /// The slashings in the blocks that are read.
+    /// Sender of slashings in fetched blocks.
     pub block_slashings: broadcast::Sender<Arc<Slashing>>,
 }
 
 impl Supervision {
-    /// For `nodes` nodes whose chain is not settled yet.
+    /// Creates the state for `nodes` unverified nodes.
     pub fn new(settings: &Settings, expected: Expectations, nodes: usize) -> Arc<Self> {
         Arc::new(Self {
             budgets: settings.budgets.clone(),
@@ -68,8 +70,8 @@ impl Supervision {
         self.agreement.spec().is_some_and(|spec| chain::is_gloas_at(&spec, chain::slot_now(&spec)))
     }
 
-    /// Asks a node, and before that who it is if it was lost: another chain may have been started at its address, and what it says of
-    /// that one would be voted for. Its supervisor finds out too, but looks only from time to time.
+    /// Sends a request to a beacon node. A lost node's chain is verified first: another chain may now run at
+    /// its URL, and we would attest to it. Its supervisor checks that too, but only periodically.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -82,23 +84,23 @@ impl Supervision {
         read: impl FnOnce(&Reply) -> Result<T, CallError>,
     ) -> Result<T, CallError> {
         if node.health().is_lost() {
-            self.judge(node, &reported(node, |_| deadline).await?);
+            self.check_chain(node, &fetch_chain(node, |_| deadline).await?);
             if !self.may_ask(node) {
                 return Err(CallError::AnotherChain);
             }
         }
-        let refusal = node.health().refusal(call, std::time::Instant::now());
+        let refusal = node.health().paused_call_error(call, std::time::Instant::now());
         if let Some(refusal) = refusal {
             return Err(refusal);
         }
         let answer = node.ask(call, request, deadline, read).await;
         if let Err(error) = &answer {
-            node.health().rest(call, error, std::time::Instant::now() + self.budgets.retry);
+            node.health().pause_call(call, error, std::time::Instant::now() + self.budgets.retry);
         }
         answer
     }
 
-    /// Asks for a sync report, and remembers it.
+    /// Fetches and records the sync state.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -107,27 +109,27 @@ impl Supervision {
         let sync = node.ask(Call::Syncing, &state::syncing_request(), deadline, state::read_syncing).await?;
         let mut sync = self.agreement.spec().map_or(sync, |spec| sync.at(chain::slot_now(&spec)));
         if sync.optimistic && sync.is_synced() && self.is_gloas() && self.may_ask(node) {
-            sync.optimistic = !Box::pin(self.examine(node, "head")).await;
+            sync.optimistic = !Box::pin(self.inspect_optimistic(node, "head")).await;
         }
         node.health().note_sync(sync, asked, std::time::Instant::now());
         Ok(sync)
     }
 
     /// The first fork that this process follows and the node has not scheduled.
-    pub fn lack(&self, node: &Node) -> Option<Lack> {
+    pub fn missing_fork(&self, node: &Node) -> Option<MissingFork> {
         let theirs = {
             let health = node.health();
             health.forks.clone().filter(|_| health.is_usable())
         };
-        forks::lack(&self.agreement.settled()?, &*theirs?)
+        forks::missing_fork(&self.agreement.settled()?, &*theirs?)
     }
 
-    /// Why a node of our chain is not asked any more.
-    pub fn left_out(&self, node: &Node) -> Option<Lack> {
-        self.lack(node).filter(|lack| lack.is_left_out)
+    /// The missing fork that excludes a node, if any.
+    pub fn left_out(&self, node: &Node) -> Option<MissingFork> {
+        self.missing_fork(node).filter(|lack| lack.is_left_out)
     }
 
-    /// Whether calls may go to this node: it is on our chain, and not left out at a fork.
+    /// Whether calls may go to this node: it is on our chain, and not excluded at a fork.
     pub fn may_ask(&self, node: &Node) -> bool {
         let is_usable = node.health().is_usable();
         is_usable && self.left_out(node).is_none()
@@ -138,10 +140,10 @@ impl Supervision {
         self.left_out(node).map(|lack| lack.to_string()).or_else(|| node.health().why_not_ready())
     }
 
-    /// Holds what a node reports against our chain.
-    fn judge(&self, node: &Node, reported: &Reported) {
+    /// Checks a node's reported chain against ours.
+    fn check_chain(&self, node: &Node, reported: &ReportedChain) {
         node.health().forks = Some(Arc::clone(&reported.forks));
-        node.set_identity(match self.agreement.judge(&node.name, reported) {
+        node.set_identity(match self.agreement.check_chain(&node.name, reported) {
             Ok(()) => Identity::Verified,
             Err(error) => Identity::Refused(error),
         });
@@ -168,11 +170,12 @@ impl Query {
 }
 
 impl Supervision {
-    /// As [`Self::ask`], in the older form where the node refuses the newer one: clients differ in the status for a form that they do not know.
+    /// Like [`Self::ask`], but retries in the older form if the node rejects the newer one, with whichever
+    /// status its client uses for that.
     ///
     /// # Errors
     /// See [`CallError`].
-    pub async fn ask_either<T>(
+    pub async fn ask_with_fallback<T>(
         &self,
         node: &Node,
         call: Call,
@@ -184,7 +187,7 @@ impl Supervision {
         match (&answer, &query.fallback) {
             (Err(error), Some(fallback)) if error.is_final() => {
                 match self.ask(node, call, fallback, deadline, read).await {
-                    // Then the first refusal was about the question, and names the cause.
+                    // Then the first error was about the request, and names the cause.
                     Err(second)
                         if second.is_unknown_call() && (error.is_not_found() || !error.is_unknown_call()) =>
                     {
@@ -198,42 +201,42 @@ impl Supervision {
     }
 }
 
-/// What the last round said, to tell changes from repetitions in the log.
+/// The last logged readiness of a node, so that only changes are logged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Seen {
+enum LoggedState {
     Nothing,
     Ready,
     NotReady,
 }
 
-/// Looks after `node` for ever.
+/// Supervises `node` forever.
 pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
-    let mut seen = Seen::Nothing;
+    let mut seen = LoggedState::Nothing;
     let mut verified_at: Option<Instant> = None;
     let budgets = &supervision.budgets;
     let mut recheck = Backoff::new(budgets.events_pause, budgets.probe);
     let mut is_warm = false;
     loop {
-        // A node that is left out is back as soon as it is upgraded.
+        // Recheck an excluded node every time, to notice an upgrade.
         let stale = verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
             || supervision.left_out(&node).is_some();
-        let round = look(&supervision, &node, stale, &mut is_warm).await;
+        let round = run_health_check(&supervision, &node, stale, &mut is_warm).await;
         supervision.agreement.note_attempt(node.id);
-        if round == Round::Verified && verified_at.is_none() && node.health().is_usable() {
-            // It may have been restarted in order to get one.
+        if round == CheckResult::Verified && verified_at.is_none() && node.health().is_usable() {
+            // A restart may have added a relay.
             node.health().relay.refusal = None;
-            supervision.prepare(&node).await;
-            supervision.note_uninformed();
+            supervision.send_recipients(&node).await;
+            supervision.request_resend();
         }
-        supervision.tell_if_owed(&node);
+        supervision.resend_if_due(&node);
         verified_at = match round {
-            Round::Verified => Some(Instant::now()),
-            Round::Answered => verified_at,
+            CheckResult::Verified => Some(Instant::now()),
+            CheckResult::Answered => verified_at,
             // The next contact may be with another chain.
-            Round::Lost => None,
+            CheckResult::Lost => None,
         };
-        seen = report(&supervision, &node, seen);
-        if round == Round::Lost {
+        seen = log_readiness(&supervision, &node, seen);
+        if round == CheckResult::Lost {
             sleep(budgets.retry).await;
             continue;
         }
@@ -259,8 +262,8 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Round {
-    /// Answered, and found to be on our chain or not.
+enum CheckResult {
+    /// Responded, and its chain was checked.
     Verified,
     /// Answered the probe.
     Answered,
@@ -268,10 +271,16 @@ enum Round {
     Lost,
 }
 
-/// `is_warm` tells whether the last look opened the spare connections. Servers leave idle ones open for half a minute or more.
-async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mut bool) -> Round {
+/// Runs one health check. `is_warm` says whether the last one opened spare connections, which servers keep
+/// for 30 s or more.
+async fn run_health_check(
+    supervision: &Supervision,
+    node: &Node,
+    verify: bool,
+    is_warm: &mut bool,
+) -> CheckResult {
     let was_warm = std::mem::take(is_warm);
-    let verified = if verify { introduce(supervision, node).await } else { Ok(()) };
+    let verified = if verify { verify_chain(supervision, node).await } else { Ok(()) };
     let probed = match verified {
         Ok(()) => supervision.probe(node, Instant::now() + supervision.budgets.of(Call::Syncing).total).await,
         Err(error) => Err(error),
@@ -279,15 +288,15 @@ async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mu
     if let Err(error) = &probed {
         let mut health = node.health();
         health.sync = None;
-        // Who has never answered as a beacon node may be something else.
+        // A server that never passed as a beacon node may not be one.
         let is_stranger = !health.is_usable()
             && matches!(error, CallError::Status { status: 501, .. } | CallError::Malformed(_));
         if !error.blames_node() || is_stranger {
             health.note_refusal(error);
         }
-        return Round::Lost;
+        return CheckResult::Lost;
     }
-    let round = if verify { Round::Verified } else { Round::Answered };
+    let round = if verify { CheckResult::Verified } else { CheckResult::Answered };
     let sync = match probed {
         Ok(sync) if sync.is_synced() && supervision.may_ask(node) => sync,
         Ok(_) | Err(_) => return round,
@@ -295,8 +304,8 @@ async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mu
     if !sync.optimistic {
         supervision.verdicts.news.send_replace(());
     } else if !supervision.is_gloas() {
-        // It may have no event stream. From Gloas on, the probe has asked.
-        supervision.examine(node, "head").await;
+        // It may have no event stream. From Gloas on, the probe did this.
+        supervision.inspect_optimistic(node, "head").await;
     }
     if !was_warm {
         let deadline = Instant::now() + supervision.budgets.of(Call::Version).total;
@@ -306,46 +315,46 @@ async fn look(supervision: &Supervision, node: &Node, verify: bool, is_warm: &mu
     round
 }
 
-/// Asks a node who it is and judges whether it is on our chain.
-async fn introduce(supervision: &Supervision, node: &Node) -> Result<(), CallError> {
+/// Fetches a node's chain and version, and checks the chain.
+async fn verify_chain(supervision: &Supervision, node: &Node) -> Result<(), CallError> {
     let deadline = |call| Instant::now() + supervision.budgets.of(call).total;
-    let reported = reported(node, deadline).await?;
+    let reported = fetch_chain(node, deadline).await?;
     let ask_version = state::version_request();
     let version =
         match node.ask(Call::Version, &ask_version, deadline(Call::Version), state::read_version).await {
-            // Some gateways hide it, and no duty needs it.
+            // Some gateways hide the optional version.
             Err(error) if error.is_final() => None,
             version => Some(node.http.hide(&version?)),
         };
     node.health().version = version;
-    supervision.judge(node, &reported);
+    supervision.check_chain(node, &reported);
     Ok(())
 }
 
-/// The chain that a node is on, by its own word.
-async fn reported(node: &Node, deadline: impl Fn(Call) -> Instant) -> Result<Reported, CallError> {
+/// Fetches a node's genesis and configuration.
+async fn fetch_chain(node: &Node, deadline: impl Fn(Call) -> Instant) -> Result<ReportedChain, CallError> {
     let ask_genesis = chain::genesis_request();
     let genesis = node.ask(Call::Genesis, &ask_genesis, deadline(Call::Genesis), chain::read_genesis).await?;
-    let read = |reply: &_| Reported::new(&chain::read_config(reply)?, genesis);
+    let read = |reply: &_| ReportedChain::new(&chain::read_config(reply)?, genesis);
     node.ask(Call::Spec, &chain::spec_request(), deadline(Call::Spec), read).await
 }
 
-/// Logs what changed since the last round. The figures of a syncing node change every time; its state does not.
-fn report(supervision: &Supervision, node: &Node, before: Seen) -> Seen {
+/// Logs a change in readiness, but not in the reason, whose figures change every round while a node syncs.
+fn log_readiness(supervision: &Supervision, node: &Node, before: LoggedState) -> LoggedState {
     let why = supervision.why_not_ready(node);
     let version = node.health().version.clone();
     match why {
         None => {
-            if before != Seen::Ready {
+            if before != LoggedState::Ready {
                 tracing::info!(node = %node.name, version, "beacon node is ready");
             }
-            Seen::Ready
+            LoggedState::Ready
         }
         Some(why) => {
-            if before != Seen::NotReady {
+            if before != LoggedState::NotReady {
                 tracing::warn!(name: common::NEVER_FOLDED, node = %node.name, why, "beacon node is not ready; retrying");
             }
-            Seen::NotReady
+            LoggedState::NotReady
         }
     }
 }

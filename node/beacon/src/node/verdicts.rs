@@ -1,7 +1,7 @@
-//! What each node has said of the newest blocks: whether its execution client has verified them.
+//! Tracks, per beacon node, whether its execution client has verified each recent block.
 //!
-//! Only a word about the block itself counts. A node that stops being optimistic may have verified its head or thrown it away as invalid, so
-//! its sync report alone changes nothing here.
+//! Only a report about the block itself counts. A node that stops being optimistic may have verified its head
+//! or discarded it as invalid, so its sync report alone changes nothing here.
 
 use crate::http::event::NodeId;
 use common::sync::Mutex;
@@ -9,40 +9,41 @@ use std::collections::VecDeque;
 use tokio::sync::watch;
 use types::{Root, Slot};
 
-/// Blocks remembered of each node, the oldest word leaves first. A node that syncs tells of many, and pushes out only its own.
+/// Blocks remembered per node; the oldest is evicted first. A syncing node reports many, but evicts only its
+/// own.
 const KEPT: usize = 128;
 
-/// What is known of a block.
+/// A block's validity state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Validity {
-    /// No node has said anything.
+    /// No node has reported it.
     Unknown,
-    /// A node has it as optimistic, with this slot (0 if nobody told it), and none has verified it.
+    /// A node reports the block as optimistic, and none as verified. Holds its slot, or 0.
     Optimistic(Slot),
-    /// From Gloas on: everything under this block of this slot is verified, and its own payload is not.
+    /// From Gloas on: the block's ancestors are verified, but its own payload is not. Holds its slot.
     AwaitsPayload(Slot),
-    /// The execution client of a node has verified it.
+    /// An execution client has verified the block.
     Verified,
 }
 
-/// The last word of one node about one block.
+/// A node's latest report on one block.
 #[derive(Debug)]
-struct Word {
+struct Verdict {
     node: NodeId,
     root: Root,
     validity: Validity,
 }
 
-/// The words of all nodes.
+/// Block validity reports.
 #[derive(Debug, Default)]
 pub(crate) struct Verdicts {
-    words: Mutex<VecDeque<Word>>,
+    words: Mutex<VecDeque<Verdict>>,
     /// Changes when there may be something new to learn about optimistic blocks.
     pub news: watch::Sender<()>,
 }
 
 impl Verdicts {
-    /// Replaces what this node said of this block before.
+    /// Records a node's latest verdict on a block.
     pub fn note(&self, node: NodeId, root: Root, validity: Validity) {
         let mut words = self.words.lock();
         words.retain(|word| (word.node, word.root) != (node, root));
@@ -51,13 +52,13 @@ impl Verdicts {
         {
             words.remove(oldest);
         }
-        words.push_back(Word { node, root, validity });
+        words.push_back(Verdict { node, root, validity });
         if validity != Validity::Verified {
             self.news.send_replace(());
         }
     }
 
-    /// One node that has verified a block outweighs all that have not.
+    /// A block's validity; `Verified` if any one node has verified it.
     pub fn of(&self, root: Root) -> Validity {
         validity(&self.words.lock(), root)
     }
@@ -65,7 +66,7 @@ impl Verdicts {
     /// The optimistic blocks, the newest first.
     pub fn optimistic(&self) -> Vec<(Slot, Root)> {
         let words = self.words.lock();
-        let open = |word: &Word| match validity(&words, word.root) {
+        let open = |word: &Verdict| match validity(&words, word.root) {
             Validity::Optimistic(slot) | Validity::AwaitsPayload(slot) => Some((slot, word.root)),
             Validity::Unknown | Validity::Verified => None,
         };
@@ -77,7 +78,7 @@ impl Verdicts {
     }
 }
 
-fn validity(words: &VecDeque<Word>, root: Root) -> Validity {
+fn validity(words: &VecDeque<Verdict>, root: Root) -> Validity {
     let mut said = words.iter().filter(|word| word.root == root).map(|word| word.validity);
     if said.clone().any(|validity| validity == Validity::Verified) {
         return Validity::Verified;

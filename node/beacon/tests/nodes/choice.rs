@@ -34,7 +34,8 @@ fn path_header(head: u8) -> String {
 }
 
 fn header(slot: u64) -> Answer {
-    // The form of the Beacon API specification (beacon-APIs apis/beacon/blocks/header.yaml), as far as it is read.
+    // The form of the Beacon API specification (beacon-APIs apis/beacon/blocks/header.yaml), as far as it is
+    // read.
     let body = serde_json::json!({ "execution_optimistic": false, "data": {
         "root": Root::ZERO, "canonical": true, "header": { "message": { "slot": slot.to_string() } },
     } });

@@ -1,4 +1,5 @@
-//! What must hold with any beacon node: each test runs once for each client's habits, as `clients::CLIENT::TEST`.
+//! What must hold with any beacon node: each test runs once for each client's habits, as
+//! `clients::CLIENT::TEST`.
 
 mod reads;
 mod submissions;

@@ -89,7 +89,8 @@ async fn dates_that_are_still_lacking_can_be_asked_for() {
     assert!(nodes.status().nodes[0].clock.is_some());
 }
 
-/// Grandine says so while it fetches old blocks, and a node without peers before it knows how far it is behind.
+/// Grandine says so while it fetches old blocks, and a node without peers before it knows how far it is
+/// behind.
 #[tokio::test]
 async fn syncing_at_no_distance_is_being_synced_only_with_a_recent_head() {
     for (head, is_ready) in [(100, true), (90, false)] {

@@ -36,7 +36,8 @@ async fn a_head_event_carries_the_time_of_its_first_byte() {
     let (first, rest) = text.split_at(20);
     let before = unix_micros();
     node.send_event(first);
-    // The rest is sent only when the first part has been read: a request on another connection comes after it.
+    // The rest is sent only when the first part has been read: a request on another connection comes after
+    // it.
     nodes.finality().await.unwrap();
     node.send_event(rest);
     let event = events.recv().await.unwrap();

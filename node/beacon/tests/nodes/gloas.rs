@@ -1,5 +1,5 @@
-//! The calls that Gloas changed or added, against answers recorded from Lodestar 1.44.0 on a local chain in that fork, and against the forms
-//! that other nodes have.
+//! The calls that Gloas changed or added, against answers recorded from Lodestar 1.44.0 on a local chain in
+//! that fork, and against the forms that other nodes have.
 
 use crate::support::*;
 use beacon::{BeaconError, BeaconNodes, BlockRequest, BuilderPreferences, ProducedBlock};

@@ -53,9 +53,10 @@ async fn the_node_that_told_of_the_block_is_the_only_one_asked() {
 
 #[tokio::test]
 async fn the_other_is_asked_when_the_first_fails_or_is_silent() {
-    for (answer, patience) in [(Answer::Json(500, "{}".into()), 3_600_000), (Answer::Never, 20)] {
+    for (answer, delay_millis) in [(Answer::Json(500, "{}".into()), 3_600_000), (Answer::Never, 20)] {
         let ([first, second], nodes, _events) =
-            first_has_told(|settings| settings.budgets.data.patience = Duration::from_millis(patience)).await;
+            first_has_told(|settings| settings.budgets.data.patience = Duration::from_millis(delay_millis))
+                .await;
         first.on(PATH_DATA, answer);
         assert_eq!(believed(&nodes).await, second.url);
     }
@@ -99,7 +100,8 @@ async fn a_second_voice_without_events_is_asked_when_it_reports_the_block() {
     assert!(second.seen(PATH_SYNCING).len() >= before + 2, "it was asked before it had the block");
 }
 
-/// Nodes of which two must agree; the first has the block of an epoch's first slot, whose vote is due, and the others lack it.
+/// Nodes of which two must agree; the first has the block of an epoch's first slot, whose vote is due, and
+/// the others lack it.
 async fn late_for_a_target<const N: usize>(total: Duration) -> ([FakeNode; N], BeaconNodes) {
     let data = AttestationData { slot: Slot(16), ..AttestationData::from_ssz_bytes(DATA_SSZ).unwrap() };
     let mut all = Vec::new();

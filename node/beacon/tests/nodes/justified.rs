@@ -126,7 +126,8 @@ async fn after_a_start_a_spare_alone_tells_only_an_epoch_than_which_none_is_late
     assert_eq!(justified(1, &[&silent, &spare]).await, Ok(11));
 }
 
-/// A node that has just started knows of no distance, and its old head is not recent because our clock is further behind.
+/// A node that has just started knows of no distance, and its old head is not recent because our clock is
+/// further behind.
 #[tokio::test]
 async fn a_node_that_syncs_gets_no_word_from_a_clock_that_is_behind() {
     for (head, has_a_word) in [(100, true), (140, false)] {

@@ -1,4 +1,5 @@
-//! Nodes whose execution client has not verified their head: nothing that will be signed comes from them, or names such a block.
+//! Nodes whose execution client has not verified their head: nothing that will be signed comes from them, or
+//! names such a block.
 
 use crate::support::*;
 use beacon::{BeaconError, BeaconEvent, BeaconNodes, CallError, DataAnswer, NodeId};
@@ -274,7 +275,8 @@ async fn a_passing_optimism_ends_before_the_next_probe() {
     vote(&nodes).await.unwrap();
 }
 
-/// A node in this fork that calls its head optimistic, and the block before too unless that `is_parent_verified`.
+/// A node in this fork that calls its head optimistic, and the block before too unless that
+/// `is_parent_verified`.
 async fn before_the_payload(
     gloas: &str,
     is_parent_verified: bool,

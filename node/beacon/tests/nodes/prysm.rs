@@ -1,4 +1,5 @@
-//! Exchanges with a real Prysm, replayed (`../answers/prysm`): the same question is asked, and its answer understood.
+//! Exchanges with a real Prysm, replayed (`../answers/prysm`): the same question is asked, and its answer
+//! understood.
 
 use crate::support::*;
 use beacon::{Attestations, BeaconError, BeaconNodes, EventKind, SyncSubscription};

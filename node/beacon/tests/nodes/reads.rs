@@ -55,7 +55,7 @@ async fn a_failing_node_hands_over_to_the_next() {
 }
 
 #[tokio::test]
-async fn a_silent_node_costs_its_patience_and_not_the_budget() {
+async fn a_silent_node_costs_the_failover_delay_and_not_the_budget() {
     let (silent, good) = (FakeNode::start().await, FakeNode::start().await);
     let path = "/eth/v1/validator/duties/proposer/2";
     silent.on(path, Answer::Never);
@@ -65,7 +65,8 @@ async fn a_silent_node_costs_its_patience_and_not_the_budget() {
     let mut settings = settings(&[&silent, &good]);
     settings.budgets.duties.patience = std::time::Duration::from_millis(20);
     let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
-    // The budget is a minute: the answer comes because the second node is asked while the first is still silent.
+    // The budget is a minute: the answer comes because the second node is asked while the first is still
+    // silent.
     nodes.proposer_duties(Epoch(2)).await.unwrap();
     assert_eq!((silent.seen(path).len(), good.seen(path).len()), (1, 1));
 }

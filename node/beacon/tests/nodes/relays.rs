@@ -6,7 +6,8 @@ use beacon::{BeaconNodes, RelayState};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Lodestar's words for mev-boost's, which are the same for a dead relay and for a validator that the relay does not know.
+/// Lodestar's words for mev-boost's, which are the same for a dead relay and for a validator that the relay
+/// does not know.
 const DEAD: &str = "registerValidator failed with status 502: no successful relay response";
 
 async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {

@@ -1,4 +1,5 @@
-//! A beacon node that lags, has stalled, follows another branch or has a false head does not override a healthy one.
+//! A beacon node that lags, has stalled, follows another branch or has a false head does not override a
+//! healthy one.
 
 use crate::support::*;
 use beacon::{BeaconNodes, BlockRequest, NodeStatus, Settings};

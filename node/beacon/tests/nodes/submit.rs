@@ -231,8 +231,8 @@ async fn silence_everywhere_ends_with_the_budget() {
     for node in [&a, &b] {
         node.wait_for_connections(8).await;
     }
-    // From here on time is virtual: it passes when everybody waits, so a minute of budget is over at once, and never early. The
-    // connections that are wanted lie open.
+    // From here on time is virtual: it passes when everybody waits, so a minute of budget is over at once,
+    // and never early. The connections that are wanted lie open.
     tokio::time::pause();
     let silent = |outcome: Result<(), BeaconError>| {
         let BeaconError::AllFailed { attempts, .. } = outcome.unwrap_err() else { panic!("silence") };

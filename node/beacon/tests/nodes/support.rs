@@ -9,7 +9,8 @@ pub use test_support::until;
 pub const ATTESTER_DUTIES: &str = include_str!("../answers/attester_duties.json");
 pub const SYNC_DUTIES: &str = include_str!("../answers/sync_duties.json");
 pub const DATA_JSON: &str = include_str!("../answers/attestation_data.json");
-/// Written with Lodestar 1.44.0's own codecs, minimal preset: block contents of Fulu without blobs, and a blinded block of Electra.
+/// Written with Lodestar 1.44.0's own codecs, minimal preset: block contents of Fulu without blobs, and a
+/// blinded block of Electra.
 pub const BLOCK_SSZ: &[u8] = include_bytes!("../answers/block_fulu.ssz");
 pub const BLOCK_JSON: &str = include_str!("../answers/block_fulu.json");
 pub const BLINDED_SSZ: &[u8] = include_bytes!("../answers/block_electra_blinded.ssz");
@@ -24,7 +25,8 @@ pub const SIGNED_SSZ: &[u8] = include_bytes!("../answers/signed_blinded_block.ss
 pub const SIGNED_JSON: &str = include_str!("../answers/signed_blinded_block.json");
 pub const REFUSED: &str = include_str!("../answers/attestations_refused.json");
 
-/// Budgets that let a test wait for what matters to it: on a busy machine too, a node that answers is never given up.
+/// Budgets that let a test wait for what matters to it: on a busy machine too, a node that answers is never
+/// given up.
 pub fn budgets() -> Budgets {
     let mut budgets = Budgets::for_slot(Duration::from_secs(3));
     for budget in [

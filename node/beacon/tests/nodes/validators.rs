@@ -10,7 +10,8 @@ fn keys() -> Vec<PublicKeyBytes> {
     (0..200).map(|byte| PublicKeyBytes([byte; 48])).collect()
 }
 
-/// Knows every key that it is asked for, unless `refusal` gives a status for the method and the number of keys.
+/// Knows every key that it is asked for, unless `refusal` gives a status for the method and the number of
+/// keys.
 fn gateway(refusal: impl Fn(&Method, usize) -> Option<u16> + Send + Sync + 'static) -> Answer {
     Answer::By(Arc::new(move |seen| {
         let ids: Vec<String> = match seen.query.strip_prefix("id=") {

@@ -1,4 +1,4 @@
-//! What a block did to balances, as far as its body tells: who signed for the sync committee, and the withdrawals. Needs no state.
+//! Reads balance changes from a block body, without a state: sync committee participation and withdrawals.
 
 use super::states::amount;
 use super::{BlockHeader, RewardSource};
@@ -10,13 +10,13 @@ use alloy_primitives::Bytes;
 use serde::Deserialize;
 use types::{Root, ValidatorIndex};
 
-/// Slots after a withheld payload in which the next one is looked for.
+/// Slots searched for the next payload after a withheld one.
 const SEARCHED_SLOTS: u64 = 8;
-/// More than any preset has in a payload.
+/// Above any preset's limit per payload.
 const MAX_WITHDRAWALS: usize = 32;
 
 impl RewardSource {
-    /// For each seat of the sync committee, whether the block has its message.
+    /// Fetches the block's participation bit for each sync committee seat.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -29,7 +29,7 @@ impl RewardSource {
         Ok(bytes.iter().flat_map(|byte| (0..8).map(move |bit| (byte >> bit) & 1 == 1)).collect())
     }
 
-    /// What a block took from balances, in gwei. A validator can be there twice.
+    /// Fetches a block's withdrawals, in gwei. A validator can appear twice.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -46,8 +46,8 @@ impl RewardSource {
         Ok(withdrawals.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.amount)).collect())
     }
 
-    /// From Gloas on a block withdraws only if it builds on its parent's payload. The list is in the first payload that comes: its own, or that of
-    /// a later block that builds on the same.
+    /// From Gloas on a block withdraws only if it builds on its parent's payload. The list is in the first
+    /// payload revealed: its own, or a later block's with the same execution parent.
     async fn withdrawals_of_bid(
         &self,
         block: &BlockHeader,
@@ -65,7 +65,7 @@ impl RewardSource {
                 tip = next.root;
             }
             let request = Request::get(format!("/eth/v1/beacon/execution_payload_envelopes/{tip}"));
-            match self.ask_briefly::<Signed<EnvelopeJson>>(request.up_to(2 * MAX_BODY)).await {
+            match self.ask_stateless::<Signed<EnvelopeJson>>(request.up_to(2 * MAX_BODY)).await {
                 Ok(Signed { message }) if message.payload.parent_hash == builds_on => {
                     return Ok(message.payload.withdrawals);
                 }
@@ -76,7 +76,7 @@ impl RewardSource {
         Err(CallError::Malformed(format!("no payload has the withdrawals of slot {}", block.slot)))
     }
 
-    /// A blinded block is a tenth of the size, and most nodes need their execution client for a whole one.
+    /// Prefers the blinded block: a tenth of the size, and most nodes need the execution client otherwise.
     async fn body_without_payload(&self, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
         match self.body("v1/beacon/blinded_blocks", root).await {
             Err(CallError::Status { .. }) => {}
@@ -88,7 +88,7 @@ impl RewardSource {
     async fn body(&self, form: &str, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
         // In hexadecimal a payload is twice as long.
         let request = Request::get(format!("/eth/{form}/{root}")).up_to(2 * MAX_BODY);
-        Ok(self.ask_briefly::<Signed<_>>(request).await?.message)
+        Ok(self.ask_stateless::<Signed<_>>(request).await?.message)
     }
 }
 
@@ -101,7 +101,7 @@ pub(super) struct BlockJson<B> {
 }
 
 impl<B> BlockJson<B> {
-    /// The body, if this is the block that was asked for.
+    /// Returns the body if slot and parent match `block`.
     pub(super) fn body_of(self, block: &BlockHeader) -> Result<B, CallError> {
         let is_it = (self.slot.0, self.parent_root) == (block.slot.get(), block.parent);
         is_it

@@ -1,4 +1,5 @@
-//! What a block of the chain says of its payload's price. Read from JSON, in which the few fields are the same in every fork.
+//! Reads who built a block's payload and what it pays. Uses JSON, where these fields are the same in every
+//! fork.
 
 use super::bodies::BlockJson;
 use super::{BlockHeader, CALL, RewardSource};
@@ -10,33 +11,33 @@ use serde::Deserialize;
 use types::beacon::gloas::SELF_BUILT;
 use types::{Address, Root, Slot};
 
-/// Whom a block's payload pays, and what the block tells of how much.
+/// A block's fee recipient, builder and bid, as far as it shows them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Payment {
     /// The fee recipient that the block names. A self-built bid pays nothing, and need not name one.
     pub fee_recipient: Option<Address>,
-    /// Who built the payload.
+    /// The payload's builder.
     pub builder: Builder,
-    /// The hash of the payload, which is that of its execution block.
+    /// The payload's execution block hash.
     pub block_hash: Option<Root>,
-    /// The execution block that the payload builds on.
+    /// The hash of the parent execution block.
     pub parent_hash: Option<Root>,
 }
 
-/// Who built a payload, as far as its block tells.
+/// Who built a payload, as far as its block shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Builder {
-    /// Before Gloas a block does not tell.
+    /// Unknown: the block predates Gloas.
     Untold,
-    /// The proposer's side. The fees are not in the block.
+    /// Self-built. The block does not show the fees.
     Own,
-    /// A builder, by its bid.
+    /// A builder with a bid.
     Bidder {
         /// The builder's index.
         index: u64,
-        /// What the protocol takes from the builder's stake, in gwei.
+        /// Amount paid from the builder's stake, in gwei.
         value: u64,
-        /// What the builder only promises beyond that, in gwei.
+        /// Further payment that is only promised, in gwei.
         promised: u64,
     },
 }
@@ -48,14 +49,15 @@ impl RewardSource {
         self.nodes.fork_of(CALL, slot).is_ok_and(types::BeaconFork::is_gloas)
     }
 
-    /// What a block says of its payload's price. Needs no state.
+    /// Fetches a block's payment details. Needs no state.
     ///
     /// # Errors
     /// See [`CallError`].
     pub async fn payment(&self, block: &BlockHeader) -> Result<Payment, CallError> {
         let form = if self.has_bid(block.slot) { "v2/beacon/blocks" } else { "v1/beacon/blinded_blocks" };
         let request = Request::get(format!("/eth/{form}/{}", block.root));
-        let body = self.ask_briefly::<Signed<BlockJson<BodyJson>>>(request).await?.message.body_of(block)?;
+        let body =
+            self.ask_stateless::<Signed<BlockJson<BodyJson>>>(request).await?.message.body_of(block)?;
         match (body.signed_execution_payload_bid, body.execution_payload_header) {
             (Some(Signed { message: bid }), _) => {
                 let bidder = Builder::Bidder {

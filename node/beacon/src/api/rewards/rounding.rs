@@ -1,7 +1,9 @@
-//! The chain rounds a reward down; Lodestar's answer rounds it to the nearest gwei, and so is often a gwei above what the balance got.
+//! Corrects Lodestar's rewards: it rounds to the nearest gwei where the chain rounds down, so they are often
+//! a gwei too high.
 //!
-//! Each part of a reward is one rate times the effective balance. The table of ideal rewards has that product for 2,048 balances, which shows how
-//! it was rounded, and bounds the rate closely enough to tell which entries were rounded up.
+//! Each part of a reward is one rate times the effective balance. The table of ideal rewards has that product
+//! for 2,048 balances, which shows how it was rounded, and bounds the rate closely enough to tell which
+//! entries were rounded up.
 
 use super::{AttestationRewards, VoteRewards};
 use std::cmp::Ordering;
@@ -9,7 +11,7 @@ use std::collections::BTreeSet;
 
 type Part = fn(&mut VoteRewards) -> &mut i64;
 
-/// Half gwei for so many gwei of effective balance.
+/// A ratio: half-gwei per effective balance.
 #[derive(Clone, Copy)]
 struct Rate(i64, u64);
 
@@ -23,7 +25,7 @@ impl Rate {
     }
 }
 
-/// Takes a gwei from every reward that was rounded up. An answer that rounds as the chain does stays as it is.
+/// Subtracts a gwei from every reward that was rounded up. Rewards rounded like the chain's are unchanged.
 pub(super) fn round_down(rewards: &mut AttestationRewards) {
     let parts: [Part; 3] = [|one| &mut one.source, |one| &mut one.target, |one| &mut one.head];
     for part in parts {
@@ -35,10 +37,10 @@ pub(super) fn round_down(rewards: &mut AttestationRewards) {
     }
 }
 
-/// The rewards in a table by effective balance that are above the rate.
+/// Finds the rounded-up rewards in a table by effective balance.
 fn rounded_up(table: &[(u64, i64)]) -> BTreeSet<i64> {
     let rates = |halves| table.iter().map(move |(balance, gwei)| Rate::of(*gwei, halves, *balance));
-    // The rate is below this, if there is one from which every entry is so many half gwei down and up at most.
+    // Upper bound on the rate, if some rate puts every entry within `down` and `up` half-gwei of its value.
     let ceiling = |down: i64, up: i64| {
         let (least, most) = (rates(-down).max_by(Rate::compare)?, rates(up).min_by(Rate::compare)?);
         least.compare(&most).is_lt().then_some(most)

@@ -1,7 +1,8 @@
-//! What the state after a block holds: the balances that rewards are checked against, and what else can move them.
+//! Reads a block's post-state: the balances that rewards are checked against, and what else can change them.
 //!
-//! A state is named by its root. That ties it to the branch, whatever the node's head is by then. The block's slot is for nodes that do not find the root,
-//! as Prysm that of its head. No empty slot is ever named: clients differ on whether its state is before or after the transition.
+//! A state is requested by root, which ties it to the branch whatever the beacon node's head is. The block's
+//! slot is the fallback if the root is not found, as with Prysm's head. An empty slot is never requested:
+//! clients differ on whether its state is before or after the transition.
 
 use super::{BlockHeader, CALL, RewardSource, indices, post};
 use crate::api::queues::{self, PendingConsolidation, PendingDeposit};
@@ -15,31 +16,31 @@ use std::collections::BTreeMap;
 use tokio::time::Instant;
 use types::{Epoch, PublicKeyBytes, Root, ValidatorIndex};
 
-/// Indices in one GET: an address of 2 kB.
+/// Indices per GET request: a 2 kB URL.
 const PER_GET: usize = 256;
-/// More gwei than there are.
+/// Exceeds the ether supply.
 const ALL_GWEI: i64 = 1 << 57;
 
-/// What a state says of a validator, beside its balance.
+/// A validator's record in a state, without its balance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub struct Stake {
     /// Its key.
     pub pubkey: PublicKeyBytes,
-    /// Where it is withdrawn to.
+    /// Withdrawal credentials.
     pub withdrawal_credentials: Root,
-    /// What counts for rewards, in gwei.
+    /// The effective balance, in gwei.
     #[serde(deserialize_with = "amount")]
     pub effective_balance: i64,
     /// Whether it is slashed.
     #[serde(default)]
     pub slashed: bool,
-    /// From when on it can be withdrawn.
+    /// First withdrawable epoch.
     #[serde(default, deserialize_with = "epoch")]
     pub withdrawable_epoch: Option<Epoch>,
 }
 
 impl RewardSource {
-    /// The balances after a block, in gwei. Validators that the node leaves out are missing.
+    /// Fetches balances after a block, in gwei. Validators that the node omits are missing.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -48,9 +49,10 @@ impl RewardSource {
         block: &BlockHeader,
         validators: &[ValidatorIndex],
     ) -> Result<BTreeMap<ValidatorIndex, i64>, CallError> {
-        let rows: Vec<BalanceJson> =
-            by_any_name(block, |state| self.rows(format!("{state}/validator_balances"), validators, post))
-                .await?;
+        let rows: Vec<BalanceJson> = by_root_or_slot(block, |state| {
+            self.rows(format!("{state}/validator_balances"), validators, post)
+        })
+        .await?;
         let mut balances = BTreeMap::new();
         for BalanceJson { index, balance } in rows {
             if balances.insert(ValidatorIndex(index.0), balance).is_some_and(|other| other != balance) {
@@ -60,7 +62,7 @@ impl RewardSource {
         Ok(balances)
     }
 
-    /// These validators after a block.
+    /// Post-state validator records.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -69,11 +71,12 @@ impl RewardSource {
         block: &BlockHeader,
         validators: &[ValidatorIndex],
     ) -> Result<BTreeMap<ValidatorIndex, Stake>, CallError> {
-        let rows = by_any_name(block, |state| self.rows(format!("{state}/validators"), validators, post_ids));
+        let rows =
+            by_root_or_slot(block, |state| self.rows(format!("{state}/validators"), validators, post_ids));
         Ok(by_index(rows.await?))
     }
 
-    /// The same at the node's head.
+    /// Validators at the head.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -85,33 +88,33 @@ impl RewardSource {
         Ok(by_index(self.nodes.look_up(&self.node, CALL, validators, deadline).await?))
     }
 
-    /// Who has each seat of the sync committee that a block pays.
+    /// Fetches the sync committee of a block's state, by seat.
     ///
     /// # Errors
     /// See [`CallError`].
     pub async fn sync_committee(&self, block: &BlockHeader) -> Result<Vec<ValidatorIndex>, CallError> {
         let ask = |state| self.ask::<CommitteeJson>(Request::get(format!("{state}/sync_committees")));
-        let seats = by_any_name(block, ask).await?.validators;
+        let seats = by_root_or_slot(block, ask).await?.validators;
         if !(1..=512).contains(&seats.len()) {
             return Err(CallError::malformed("not a sync committee"));
         }
         Ok(seats.into_iter().map(|index| ValidatorIndex(index.0)).collect())
     }
 
-    /// The finalized epoch after a block, or at the head of a node that does not tell that.
+    /// Fetches the finalized epoch after a block, or at the head if the node refuses that.
     ///
     /// # Errors
     /// See [`CallError`].
     pub async fn finalized(&self, block: &BlockHeader) -> Result<Epoch, CallError> {
         let ask = |state| self.ask::<FinalityJson>(Request::get(format!("{state}/finality_checkpoints")));
-        let told = match by_any_name(block, ask).await {
+        let told = match by_root_or_slot(block, ask).await {
             Err(CallError::Status { .. }) => ask(state_path(&"head")).await,
             told => told,
         };
         Ok(Epoch(told?.finalized.epoch.0))
     }
 
-    /// The deposits that wait after a block, first to last.
+    /// Fetches the deposit queue after a block, in order.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -120,15 +123,15 @@ impl RewardSource {
             let request = Request::get(format!("{state}/pending_deposits"));
             let request = request.up_to(queues::MAX_QUEUE_BYTES).prefer_ssz();
             let deadline = Instant::now() + self.nodes.budget(CALL).total;
-            self.nodes.supervision().ask(&self.node, CALL, &request, deadline, keep).await
+            self.nodes.supervision().ask(&self.node, CALL, &request, deadline, clone_reply).await
         };
-        let reply = by_any_name(block, ask).await?;
-        // Tens of megabytes are not parsed on a thread that duties wait for.
+        let reply = by_root_or_slot(block, ask).await?;
+        // Parse tens of megabytes off the threads that duties depend on.
         let read = tokio::task::spawn_blocking(move || queues::read_deposits(&reply)).await;
         read.map_err(CallError::malformed)?
     }
 
-    /// The consolidations that wait after a block, first to last.
+    /// Fetches the consolidation queue after a block, in order.
     ///
     /// # Errors
     /// See [`CallError`].
@@ -136,10 +139,11 @@ impl RewardSource {
         &self,
         block: &BlockHeader,
     ) -> Result<Vec<PendingConsolidation>, CallError> {
-        by_any_name(block, |state| self.ask(Request::get(format!("{state}/pending_consolidations")))).await
+        by_root_or_slot(block, |state| self.ask(Request::get(format!("{state}/pending_consolidations"))))
+            .await
     }
 
-    /// The rows of these validators, by GET where POST is refused.
+    /// Fetches validator rows, by GET if POST is refused.
     async fn rows<T: DeserializeOwned>(
         &self,
         path: String,
@@ -150,21 +154,23 @@ impl RewardSource {
             let ids: Vec<_> = some.iter().map(ToString::to_string).collect();
             Ok(Request::get(format!("{path}?id={}", ids.join(","))))
         };
-        let parts =
-            match self.in_parts::<Vec<T>>(validators, usize::MAX, |some| post(path.clone(), some)).await {
-                Err(CallError::Status { .. }) => None,
-                parts => Some(parts?),
-            };
+        let parts = match self
+            .ask_in_batches::<Vec<T>>(validators, usize::MAX, |some| post(path.clone(), some))
+            .await
+        {
+            Err(CallError::Status { .. }) => None,
+            parts => Some(parts?),
+        };
         let parts = match parts {
             Some(parts) => parts,
-            None => self.in_parts(validators, PER_GET, get).await?,
+            None => self.ask_in_batches(validators, PER_GET, get).await?,
         };
         Ok(parts.into_iter().flatten().collect())
     }
 }
 
-/// Asks with the path of the block's state by its root, and if that is refused by its slot.
-async fn by_any_name<T, F: Future<Output = Result<T, CallError>>>(
+/// Calls `ask` with the path of the block's state: by root, or by slot if that is refused.
+async fn by_root_or_slot<T, F: Future<Output = Result<T, CallError>>>(
     block: &BlockHeader,
     ask: impl Fn(String) -> F,
 ) -> Result<T, CallError> {
@@ -181,7 +187,7 @@ fn state_path(name: &impl std::fmt::Display) -> String {
     format!("/eth/v1/beacon/states/{name}")
 }
 
-fn keep(reply: &Reply) -> Result<Reply, CallError> {
+fn clone_reply(reply: &Reply) -> Result<Reply, CallError> {
     Ok(reply.clone())
 }
 

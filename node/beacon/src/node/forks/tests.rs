@@ -24,7 +24,8 @@ fn config(rows: &[(&str, &str)]) -> BTreeMap<String, String> {
     config
 }
 
-/// What is told when the process started by the first configuration and the nodes `a`, `b`, ... have the others now.
+/// What is told when the process started by the first configuration and the nodes `a`, `b`, ... have the
+/// others now.
 fn told(started: &[(&str, &str)], nodes: &[&[(&str, &str)]]) -> Vec<ForkNotice> {
     told_with(1, started, nodes, |_| ())
 }
@@ -34,7 +35,7 @@ fn told_with(
     agreement: usize,
     started: &[(&str, &str)],
     nodes: &[&[(&str, &str)]],
-    change: impl Fn(&mut [Told]),
+    change: impl Fn(&mut [NodeForks]),
 ) -> Vec<ForkNotice> {
     let genesis = BeaconGenesis {
         genesis_time: GENESIS,
@@ -43,7 +44,7 @@ fn told_with(
     };
     let spec = BeaconSpec::new(&config(started), genesis).unwrap();
     let name = |letter: u8| NodeName::of(&format!("http://{}:1", char::from(letter)).parse().unwrap());
-    let said = |(letter, rows): (u8, &&[(&str, &str)])| Told {
+    let said = |(letter, rows): (u8, &&[(&str, &str)])| NodeForks {
         name: name(letter),
         forks: Arc::new(schedule(&config(rows))),
         head: None,
@@ -103,7 +104,8 @@ const OLD: [(&str, &str); 1] = [("FULU_FORK_EPOCH", "18446744073709551615")];
 const FULU_BEGINS: u64 = GENESIS + 400_000 * 384;
 const FULU_SLOT: u64 = 400_000 * 32;
 
-/// The name of the only problem, whether it forbids duties in the fork, and whether it is urgent a day before.
+/// The name of the only problem, whether it forbids duties in the fork, and whether it is urgent a day
+/// before.
 fn effect(notices: &[ForkNotice]) -> (&'static str, bool, bool) {
     let [notice] = notices else { panic!("{notices:?}") };
     assert!(!notice.forbids(Epoch(399_999)) && !notice.is_urgent_at(FULU_BEGINS - DAY - 1));

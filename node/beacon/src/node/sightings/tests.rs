@@ -18,7 +18,8 @@ impl World {
         world
     }
 
-    /// No events: a report 11 s into each slot from 100 on. Some nodes say that their distance is 0 whenever they are synced.
+    /// No events: a report 11 s into each slot from 100 on. Some nodes say that their distance is 0 whenever
+    /// they are synced.
     fn with_reports(last: u64, head: impl Fn(u64) -> u64, tells_distance: bool) -> Self {
         let mut world = Self::with_events(&[], 0);
         for slot in 100..=last {
@@ -43,7 +44,8 @@ impl World {
         self.genesis + Duration::from_secs(seconds)
     }
 
-    /// Whether the date is called wrong at the end of `slot`, when our clock and the date are so many seconds ahead of the truth.
+    /// Whether the date is called wrong at the end of `slot`, when our clock and the date are so many seconds
+    /// ahead of the truth.
     fn blames_date(&self, slot: u64, ours: i64, date: i64) -> bool {
         let now = (slot + 1) * 12;
         let wall = (i128::from(now) + i128::from(ours)) * 1_000_000;
@@ -82,7 +84,8 @@ fn sync_reports_do_for_a_node_without_events() {
     assert!(World::with_reports(100, |_| 70, true).blames_date(100, 0, -20), "a start in a long gap");
 }
 
-/// The sightings do not depend on our wall clock, so this holds for a clock that was always wrong and for one that was just set.
+/// The sightings do not depend on our wall clock, so this holds for a clock that was always wrong and for one
+/// that was just set.
 #[test]
 fn a_real_offset_of_our_clock_is_never_blamed_on_a_right_date() {
     let mut worlds = Vec::new();
@@ -92,7 +95,8 @@ fn a_real_offset_of_our_clock_is_never_blamed_on_a_right_date() {
         let step = u64::try_from(step).unwrap();
         worlds.extend([true, false].map(|tells| World::with_reports(200, |slot| slot - slot % step, tells)));
     }
-    // A node that has every block two slots late, which is just what a clock that is behind would call on time.
+    // A node that has every block two slots late, which is just what a clock that is behind would call on
+    // time.
     worlds.push(World::with_reports(200, |slot| slot - 2, true));
     for (number, world) in worlds.iter().enumerate() {
         for ours in (-70..=70).chain([-3_600, 3_600]) {
