@@ -1,11 +1,12 @@
-//! Account addresses as people give them.
+//! Parses Ethereum addresses from users.
 
 use alloy_primitives::Address;
 
-/// An address in one letter case, or with the checksum of EIP-55 that its letter case is. One wrong letter is found by it.
+/// Parses an Ethereum address. Mixed case must be a valid EIP-55 checksum, which catches a mistyped
+/// character.
 ///
 /// # Errors
-/// What is wrong, in words.
+/// A message that says what is wrong.
 pub fn parse(text: &str) -> Result<Address, String> {
     let text = text.trim();
     let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")).unwrap_or(text);

@@ -11,12 +11,12 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Before any failure.
+    /// Creates a backoff.
     pub const fn new(first: Duration, longest: Duration) -> Self {
         Self { first, longest, failures: 0 }
     }
 
-    /// The same after so many failures, for callers that count them themselves.
+    /// Sets the failure count, for callers that count failures themselves.
     #[must_use]
     pub const fn after(self, failures: u32) -> Self {
         Self { failures, ..self }
@@ -27,7 +27,7 @@ impl Backoff {
         self.failures
     }
 
-    /// The pause that is due now.
+    /// The current retry delay.
     pub fn pause(&self) -> Duration {
         self.first.saturating_mul(2_u32.saturating_pow(self.failures)).min(self.longest)
     }
@@ -39,7 +39,7 @@ impl Backoff {
         pause
     }
 
-    /// Begins again with the first pause.
+    /// Resets the failure count to zero.
     pub const fn reset(&mut self) {
         self.failures = 0;
     }

@@ -1,7 +1,8 @@
-//! HTTP connections within [`Limits`], for every port of the program that serves HTTP.
+//! Serves HTTP connections within [`Limits`], for all of the program's HTTP servers.
 //!
-//! **Bound**: a connection beyond the limit takes the place of one that is not being answered, so idle and unfinished connections keep nobody out.
-//! Each has [`MAX_HEAD`] bytes for a request's head. Bodies are for whoever reads them to bound.
+//! **Bound**: a connection beyond the limit evicts one that is not being answered, so idle and unfinished
+//! connections lock nobody out. A request's head may have [`MAX_HEAD`] bytes. Handlers must limit the bodies
+//! that they read.
 
 mod places;
 mod stall;
@@ -35,25 +36,25 @@ use self::places::Places;
 pub use self::places::{Answering, Place, network_of};
 use self::stall::StallLimit;
 
-/// Bytes of a request's line and headers: some hundred validator keys in a query.
+/// Max bytes of request line and headers; fits a few hundred validator keys.
 pub const MAX_HEAD: usize = 64 * 1024;
-/// How long a stopping server waits for answers under way, and for the last bytes of finished ones.
+/// How long a stopping server waits for responses in progress, and to flush finished ones.
 const STOP_GRACE: Duration = Duration::from_secs(3);
 const FLUSH_GRACE: Duration = Duration::from_millis(100);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// How many connections there may be, and for how long.
+/// Limits on connection count and connection lifetime.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
-    /// Connections at once from one [network](network_of).
+    /// Max open connections per [network](network_of).
     pub per_address: usize,
-    /// Connections at once.
+    /// Max connections.
     pub total: usize,
-    /// How long a connection may be without the whole head of a request, and how long its client may read nothing of an answer.
+    /// Timeout for receiving a request's whole head, and for a client that has stopped reading a response.
     pub idle: Duration,
-    /// How long a connection lasts before it must end with its next answer.
+    /// Age after which a connection is closed once its response is sent.
     pub lifetime: Duration,
-    /// How long that answer may take, unless it is an event stream.
+    /// Time limit for the last response, except event streams.
     pub closing: Duration,
 }
 
@@ -67,7 +68,7 @@ pub struct Connection {
     stop: CancellationToken,
 }
 
-/// Runs a `session` for each connection until `stop` is done. Answers under way then have a moment to end.
+/// Runs a `session` per connection until `stop` completes, then briefly waits for unfinished responses.
 pub async fn accept<F: Future<Output = ()> + Send + 'static>(
     listener: TcpListener,
     limits: Limits,
@@ -84,11 +85,11 @@ pub async fn accept<F: Future<Output = ()> + Send + 'static>(
             Ok((stream, from)) => {
                 let stop = stopping.clone();
                 places.admit(from.ip(), |place| session(stream, Connection { from, place, limits, stop }));
-                // Or a burst could push a connection out before its request is read.
+                // Or a burst could evict a connection before its request is read.
                 tokio::task::yield_now().await;
             }
             Err(error) => {
-                // Out of files, as a rule: some will be closed.
+                // Usually too many open files; that passes.
                 warn!("cannot accept a connection: {error}");
                 sleep(ACCEPT_PAUSE).await;
             }
@@ -96,21 +97,21 @@ pub async fn accept<F: Future<Output = ()> + Send + 'static>(
     }
     drop(listener);
     stopping.cancel();
-    if timeout(STOP_GRACE, places.empty()).await.is_err() {
+    if timeout(STOP_GRACE, places.wait_until_empty()).await.is_err() {
         debug!("closing open connections: the server is stopping");
     }
 }
 
 impl Connection {
-    /// The server's side of a TLS handshake; `None` if it fails or takes longer than `limit`. Meanwhile the
-    /// connection counts as idle, and gives way to new ones.
+    /// Runs the server side of a TLS handshake; `None` if it fails or takes longer than `limit`. Meanwhile
+    /// the connection counts as idle and can be evicted.
     pub async fn handshake(
         &self,
         tls: Arc<ServerConfig>,
         stream: TcpStream,
         limit: Duration,
     ) -> Option<TlsStream<TcpStream>> {
-        // Or the first answer waits until the client has acknowledged the session tickets.
+        // Otherwise the first response waits for the client's ACK of the session tickets.
         let _slower = stream.set_nodelay(true);
         let (from, handshake) = (self.from, Box::pin(TlsAcceptor::from(tls).accept(stream)));
         let ended = self.stop.run_until_cancelled(timeout(limit, handshake)).await?;
@@ -118,7 +119,8 @@ impl Connection {
         ended.inspect_err(|error| debug!(%from, "TLS handshake failed: {error}")).ok()
     }
 
-    /// Serves HTTP on it. `answer` marks the [`Place`] while it works on a request. Whatever goes wrong is the client's to notice.
+    /// Serves HTTP on `stream`. `answer` marks the [`Place`] as busy while it handles a request. Errors are
+    /// only logged.
     pub async fn serve<F: Future<Output = Response>>(
         self,
         stream: impl AsyncRead + AsyncWrite + Unpin,
@@ -170,7 +172,7 @@ impl Connection {
     }
 }
 
-/// Keeps `held` until the answer's body has been taken to its end, or is given up.
+/// Keeps `held` alive until the response body is fully sent or dropped.
 pub fn holding(answer: Response, held: impl Send + Unpin + 'static) -> Response {
     answer.map(|body| Body::new(Holding { body, _held: held }))
 }

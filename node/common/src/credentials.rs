@@ -1,7 +1,7 @@
-//! systemd's credentials: files that it hands to a unit, in a directory that exists while the unit runs.
+//! systemd credentials: files passed to a unit in a directory that exists while the unit runs.
 //!
-//! Only the unit is told where that is. A node notes it in its data directory, for commands that run outside. The
-//! usual place is not guessed: it may hold the keys of another node.
+//! Only the unit is told the path. A node records it in its data directory, for commands run outside the
+//! unit. The default path is not guessed: it may hold another node's keys.
 
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -11,27 +11,27 @@ use std::{env, fs, io};
 use crate::{files, text};
 
 const SPELLINGS: [&str; 2] = ["$CREDENTIALS_DIRECTORY", "${CREDENTIALS_DIRECTORY}"];
-/// Where those of all system units are.
+/// Holds system units' credentials.
 const SYSTEM: &str = "/run/credentials";
-/// The note's name in a data directory.
+/// File that records the directory.
 const NOTE: &str = "credentials.path";
 const MAX_PATH: u64 = 4096;
 
-/// Stands in for the variable outside the unit.
+/// The recorded path, used outside the unit.
 static RECALLED: OnceLock<PathBuf> = OnceLock::new();
 
-fn of_unit() -> Option<PathBuf> {
+fn unit_directory() -> Option<PathBuf> {
     env::var_os("CREDENTIALS_DIRECTORY").filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
 fn directory() -> Option<PathBuf> {
-    of_unit().or_else(|| RECALLED.get().cloned())
+    unit_directory().or_else(|| RECALLED.get().cloned())
 }
 
-/// Notes the directory of this process for [`recall`], or that it has none.
+/// Records the credentials directory (or its absence) for [`recall`].
 ///
 /// # Errors
-/// The file system refuses.
+/// A file system error.
 pub fn note(data_dir: &Path) -> io::Result<()> {
     let note = data_dir.join(NOTE);
     match directory() {
@@ -43,7 +43,7 @@ pub fn note(data_dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Uses the directory that the node of `data_dir` has noted, unless this process has its own.
+/// Adopts the credentials directory recorded in `data_dir`, unless this process has its own.
 pub fn recall(data_dir: &Path) {
     let noted = text::read(&data_dir.join(NOTE), MAX_PATH).ok().map(|text| PathBuf::from(text.as_str()));
     if let Some(directory) = noted.filter(|directory| directory.is_absolute()) {
@@ -51,24 +51,24 @@ pub fn recall(data_dir: &Path) {
     }
 }
 
-/// The file that `$CREDENTIALS_DIRECTORY/NAME` stands for; `None` for any other path. Where no directory is known the
-/// path stays as it is, and fails only a command that reads it.
+/// Expands `$CREDENTIALS_DIRECTORY/NAME`; `None` for any other path. If the directory is unknown, the path is
+/// returned unchanged, so only a command that reads it fails.
 #[must_use]
 pub fn resolve(path: &Path) -> Option<PathBuf> {
     let name = SPELLINGS.iter().find_map(|start| path.strip_prefix(start).ok())?;
     Some(directory().map_or_else(|| path.to_owned(), |directory| directory.join(name)))
 }
 
-/// Whether the file is systemd's to provide: it is never created, and its mode is not its user's choice.
+/// Whether `path` is a systemd credential, which we never create and whose mode the user cannot choose.
 #[must_use]
 pub fn holds(path: &Path) -> bool {
     SPELLINGS.iter().chain(&[SYSTEM]).any(|start| path.starts_with(start))
         || directory().is_some_and(|directory| path.starts_with(directory))
 }
 
-/// Adds what to do if the file that cannot be opened is a credential.
+/// Adds advice to the error if `path` is a systemd credential.
 pub(crate) fn with_advice(path: &Path, error: io::Error) -> io::Error {
-    let advice = match (holds(path), of_unit()) {
+    let advice = match (holds(path), unit_directory()) {
         (false, _) => return error,
         (true, Some(_)) => "check the unit's LoadCredential= for this name",
         (true, None) => "a systemd credential is there only while its unit runs, and for its user",

@@ -1,29 +1,30 @@
-//! A secret key of 32 bytes in hex, as files hold it.
+//! Parses a hex 32-byte secret key from a file.
 
 use zeroize::Zeroizing;
 
-/// Digits of 32 bytes.
+/// Hex digits per key.
 const DIGITS: usize = 64;
-/// Digits of an account's address.
-const ADDRESS: usize = 40;
+/// Hex digits of an address.
+const ADDRESS_DIGITS: usize = 40;
 
-/// The key in a file's text. White space, quotes and `0x` around the digits do not matter.
+/// Parses a hex key from a file's text, ignoring surrounding whitespace, quotes and `0x`.
 ///
 /// # Errors
-/// What the file holds instead, without repeating any of it.
+/// Describes what the text holds instead, without quoting it.
 pub fn parse(text: &str) -> Result<Zeroizing<[u8; 32]>, String> {
     let digits = text.trim().trim_matches(['"', '\'']);
     let digits = digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")).unwrap_or(digits);
     let mut key = Zeroizing::new([0; 32]);
     match hex::decode_to_slice(digits, key.as_mut_slice()) {
         Ok(()) => Ok(key),
-        Err(_) => {
-            Err(format!("it must hold 32 bytes in hex (0x is optional), nothing else: {}", instead(digits)))
-        }
+        Err(_) => Err(format!(
+            "it must hold 32 bytes in hex (0x is optional), nothing else: {}",
+            describe_content(digits)
+        )),
     }
 }
 
-fn instead(text: &str) -> String {
+fn describe_content(text: &str) -> String {
     let words = text.split_whitespace().count();
     if text.is_empty() {
         return "it is empty".to_owned();
@@ -43,7 +44,7 @@ fn instead(text: &str) -> String {
         return format!("character {} is not a hexadecimal digit", place.saturating_add(1));
     }
     match text.len() {
-        ADDRESS => "this is the address of an account, not its secret key".to_owned(),
+        ADDRESS_DIGITS => "this is the address of an account, not its secret key".to_owned(),
         found => format!("found {found} digits, expected {DIGITS}"),
     }
 }

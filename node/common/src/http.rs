@@ -1,7 +1,8 @@
-//! How every HTTP client is set up, and how answers are read.
+//! Shared setup of HTTP clients, and reading of responses.
 //!
-//! A client speaks to the configured address alone: it follows no redirect and uses no proxy. Company machines and Docker set proxy
-//! variables for every program, and those know nothing of a beacon node next door. Only [`proxy_for`] opens a way to strangers' servers.
+//! A client connects only to the configured address: no redirects, no proxy. Corporate machines and Docker
+//! set proxy variables globally, and such a proxy cannot reach a local beacon node. Only [`proxy_for`]
+//! enables a proxy, for third-party servers.
 
 use std::error::Error;
 use std::time::Duration;
@@ -12,18 +13,19 @@ use url::{Host, Url};
 
 use crate::{Unusable, tls};
 
-/// `Retry-After` is heeded up to this time.
+/// Upper limit on a `Retry-After` delay.
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 
-/// An HTTP/2 connection that has been quiet for this long is pinged, and closed if that takes longer than [`PING_TIMEOUT`]. All requests share
-/// it, and a request's timeout leaves it open, so nothing else would end one that a balancer or tunnel has lost.
+/// An HTTP/2 connection idle for this long is pinged, and closed if no reply comes within [`PING_TIMEOUT`].
+/// All requests share it and their timeouts leave it open, so nothing else detects that a load balancer or
+/// tunnel dropped it.
 const PING_AFTER: Duration = Duration::from_secs(5);
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a body was not read.
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
-    /// It has more bytes than this.
+    /// The body exceeds this size.
     #[error("response too large: over {0} bytes")]
     TooLarge(usize),
     /// The connection failed.
@@ -31,7 +33,7 @@ pub enum BodyError {
     Broken(reqwest::Error),
 }
 
-/// A client that trusts [the usual authorities](tls::Trust::Usual), and speaks HTTP/2 where a TLS server does.
+/// Builds a client with [the default CAs](tls::Trust::Usual) that uses HTTP/2 if the TLS server offers it.
 ///
 /// # Errors
 /// TLS cannot be set up.
@@ -41,7 +43,7 @@ pub fn client() -> Result<ClientBuilder, Unusable> {
     Ok(client_with(Some(tls)))
 }
 
-/// A client with these TLS settings; without any, it takes every certificate.
+/// A client with these TLS settings; `None` accepts any certificate.
 pub fn client_with(tls: Option<ClientConfig>) -> ClientBuilder {
     let agent = concat!("capstan/", env!("CARGO_PKG_VERSION"));
     let client = ClientBuilder::new().no_proxy().redirect(redirect::Policy::none()).user_agent(agent);
@@ -55,8 +57,8 @@ pub fn client_with(tls: Option<ClientConfig>) -> ClientBuilder {
     }
 }
 
-/// The proxy that the environment sets for an `https` address on the internet, and the variable that names it. This machine is reached directly,
-/// and so are the hosts in `NO_PROXY`.
+/// Returns the name of the environment variable that sets a proxy for `https` URLs, and that proxy. Loopback
+/// and the hosts in `NO_PROXY` are reached directly.
 pub fn proxy_for(url: &Url) -> Option<(&'static str, reqwest::Proxy)> {
     let set = |name| Some((name, std::env::var(name).ok().filter(|value| !value.is_empty())?));
     let (name, address) =
@@ -65,7 +67,7 @@ pub fn proxy_for(url: &Url) -> Option<(&'static str, reqwest::Proxy)> {
     (!is_local(url)).then_some((name, proxy))
 }
 
-/// Whether an address is this machine's loopback.
+/// Whether the URL's host is a loopback host.
 pub fn is_local(url: &Url) -> bool {
     url.host().is_some_and(|host| match host {
         Host::Domain(name) => name == "localhost",
@@ -89,19 +91,19 @@ pub async fn body(mut response: Response, limit: usize) -> Result<Vec<u8>, BodyE
     Ok(body)
 }
 
-/// The innermost reason, such as "connection refused". The outer ones repeat the URL, which may hold a key.
+/// The root cause, such as "connection refused". Outer errors repeat the URL, which may hold an API key.
 pub fn cause(error: &reqwest::Error) -> String {
     let innermost = std::iter::successors(error.source(), |cause| (*cause).source()).last();
     innermost.map_or_else(|| "the request failed".to_owned(), |cause| format!("{:.200}", cause.to_string()))
 }
 
-/// The pause that an answer asks for with `Retry-After`, up to an hour.
+/// The delay in the response's `Retry-After` header, capped at an hour.
 pub fn retry_after(response: &Response) -> Option<Duration> {
-    parse_pause(response.headers().get(reqwest::header::RETRY_AFTER)?.to_str().ok()?)
+    parse_retry_after(response.headers().get(reqwest::header::RETRY_AFTER)?.to_str().ok()?)
 }
 
-/// From seconds or a date.
-fn parse_pause(value: &str) -> Option<Duration> {
+/// Parses seconds or date.
+fn parse_retry_after(value: &str) -> Option<Duration> {
     let until = || httpdate::parse_http_date(value).ok()?.duration_since(crate::time::now()).ok();
     value.parse().ok().map(Duration::from_secs).or_else(until).map(|wait| wait.min(LONGEST_WAIT))
 }
@@ -125,7 +127,7 @@ mod tests {
     fn a_pause_is_given_in_seconds_or_by_date_and_has_a_bound() {
         let values =
             ["7", "999999999", "Fri, 31 Dec 9999 23:59:59 GMT", "Sun, 06 Nov 1994 08:49:37 GMT", "-1"];
-        let seconds = values.map(|value| parse_pause(value).map(|wait| wait.as_secs()));
+        let seconds = values.map(|value| parse_retry_after(value).map(|wait| wait.as_secs()));
         assert_eq!(seconds, [Some(7), Some(3600), Some(3600), None, None]);
     }
 }

@@ -1,4 +1,4 @@
-//! Plumbing that several crates need, once each. Look here before you write any.
+//! Utilities shared by several crates. Look here before writing your own.
 
 pub mod address;
 mod backoff;
@@ -28,10 +28,12 @@ pub use report::Reporter;
 pub use safe_url::SafeUrl;
 pub use secrets::Secrets;
 
-/// The `name:` of a warning that the log must not fold into a count: a change of state, or the only record about a validator.
+/// The `name:` of a warning that the log must not collapse as a repeat: a state change, or the only record
+/// about a validator.
 pub const NEVER_FOLDED: &str = "never folded";
 
-/// An argument, a setting or a file that its user must correct: trying again does not help. The message names the cause and the remedy.
+/// An argument, setting or file that the user must correct; retrying does not help. The message names the
+/// cause and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Unusable(pub String);

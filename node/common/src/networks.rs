@@ -1,4 +1,4 @@
-//! Which network: a built-in one by name, or a file.
+//! Loads network rules, by name or from a file.
 
 use std::path::Path;
 
@@ -7,13 +7,13 @@ use types::{NetworkRules, RulesError};
 use crate::Unusable;
 use crate::{parse_errors, redact, text};
 
-/// No network file is longer, in bytes.
+/// Max bytes of a network file.
 const MAX_NETWORK_FILE: u64 = 1024 * 1024;
 
-/// The rules of a built-in network, or of the network file at that path.
+/// Loads the rules of a built-in network or of a network file.
 ///
 /// # Errors
-/// Neither exists, or the file cannot be used.
+/// Neither exists, or the file is unusable.
 pub fn by_name_or_file(text: &str) -> Result<NetworkRules, Unusable> {
     if let Some(name) = built_in(text) {
         return NetworkRules::builtin(name).map_err(|error| Unusable(error.to_string()));
@@ -29,16 +29,16 @@ pub fn by_name_or_file(text: &str) -> Result<NetworkRules, Unusable> {
     )))
 }
 
-/// The built-in network of this name, in whatever letter case it was written.
+/// Returns the canonical name of a built-in network, ignoring letter case.
 #[must_use]
 pub fn built_in(text: &str) -> Option<&'static str> {
     NetworkRules::builtin_names().find(|name| name.eq_ignore_ascii_case(text.trim()))
 }
 
-/// The rules in a network file.
+/// Loads rules from a network file.
 ///
 /// # Errors
-/// The file cannot be read or used.
+/// It is unreadable or invalid.
 pub fn from_file(path: &Path) -> Result<NetworkRules, Unusable> {
     let text = text::read(path, MAX_NETWORK_FILE)
         .map_err(|error| Unusable(format!("cannot read network file {}: {error}", path.display())))?;

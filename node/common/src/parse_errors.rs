@@ -1,76 +1,77 @@
-//! Explains why a file cannot be parsed, and what to do. Nothing of a JSON file is quoted: it may hold a secret.
+//! Explains why a file cannot be parsed, and what to do. Nothing of a JSON file is quoted: it may hold a
+//! secret.
 
-/// Characters of a parser's message that are kept.
+/// Length limit of a parser's error message.
 const MAX_MESSAGE: usize = 200;
-/// What helps whenever a file was changed on its way.
-const AGAIN: &str = "copy the file again from its source";
+/// Advice for a file that was damaged in transit.
+const RECOPY: &str = "copy the file again from its source";
 
-/// What is wrong with a text that should be a JSON object, and what to do.
+/// Explains why `text` is not the expected JSON object, and what to do.
 #[must_use]
 pub fn json(text: &str, error: &serde_json::Error) -> String {
-    if let Some(why) = beginning(text) {
+    if let Some(why) = diagnose_start(text) {
         return why;
     }
     match text.trim_start().chars().next() {
-        Some('{') => damage(text, error),
+        Some('{') => diagnose_json(text, error),
         Some('[') => {
             "it contains a list (perhaps deposit data), but one object is expected: give another file"
                 .to_owned()
         }
-        _ => format!("it does not start with {{ as expected: give another file, or {AGAIN}"),
+        _ => format!("it does not start with {{ as expected: give another file, or {RECOPY}"),
     }
 }
 
-/// The same for a text that should be a JSON list.
+/// Like [`json`], where a JSON list is expected.
 #[must_use]
 pub fn json_list(text: &str, error: &serde_json::Error) -> String {
-    if let Some(why) = beginning(text) {
+    if let Some(why) = diagnose_start(text) {
         return why;
     }
     if !text.trim_start().starts_with(['[', '{']) {
-        return format!("it does not start with [ as expected: give another file, or {AGAIN}");
+        return format!("it does not start with [ as expected: give another file, or {RECOPY}");
     }
     if error.is_data() {
-        return format!("{}; give another file, or {AGAIN}", without_content(&error.to_string()));
+        return format!("{}; give another file, or {RECOPY}", without_content(&error.to_string()));
     }
-    damage(text, error)
+    diagnose_json(text, error)
 }
 
-/// What is wrong with a JSON text that begins as it should.
-fn damage(text: &str, error: &serde_json::Error) -> String {
+/// Explains an error in JSON whose beginning is correct.
+fn diagnose_json(text: &str, error: &serde_json::Error) -> String {
     if error.is_eof() {
-        return format!("it is truncated at line {}: {AGAIN}", error.line());
+        return format!("it is truncated at line {}: {RECOPY}", error.line());
     }
-    let odd = odd_letter(text, error.line()).filter(|_| error.is_syntax());
-    format!("{}; {AGAIN}", odd.unwrap_or_else(|| without_content(&error.to_string())))
+    let odd = find_lookalike(text, error.line()).filter(|_| error.is_syntax());
+    format!("{}; {RECOPY}", odd.unwrap_or_else(|| without_content(&error.to_string())))
 }
 
-/// What is wrong with a text that should hold a secret key in PEM or base64, and what to do.
+/// Explains why `text` is not a secret key in PEM or base64, and what to do.
 #[must_use]
 pub fn key(text: &str) -> String {
     let other = || {
         format!(
-            "it contains no complete key in JSON, PEM (with BEGIN and END lines) or base64; give another file, or {AGAIN}"
+            "it contains no complete key in JSON, PEM (with BEGIN and END lines) or base64; give another file, or {RECOPY}"
         )
     };
-    beginning(text).unwrap_or_else(other)
+    diagnose_start(text).unwrap_or_else(other)
 }
 
-/// What is wrong with a TOML text: the parser's words, which show the place, and what they do not say.
+/// Explains a TOML error: the parser's message with the position, plus a hint at the cause.
 #[must_use]
 pub fn toml(text: &str, error: &str) -> String {
     let number = error
         .split_once("at line ")
         .and_then(|(_, rest)| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok());
-    let odd = || Some(format!("{}: retype that line", odd_letter(text, number?)?));
-    match beginning(text).or_else(odd).or_else(|| long_number(text, number)) {
+    let odd = || Some(format!("{}: retype that line", find_lookalike(text, number?)?));
+    match diagnose_start(text).or_else(odd).or_else(|| find_long_number(text, number)) {
         Some(why) => format!("{why}\n{}", error.trim_end()),
         None => error.trim_end().to_owned(),
     }
 }
 
-/// An address, a digest or 2^64-1 without quotes. The parser may not say where: `line` is then `None`.
-fn long_number(text: &str, line: Option<usize>) -> Option<String> {
+/// Finds an unquoted address, digest or 2^64-1. `line` is `None` if the parser gave no position.
+fn find_long_number(text: &str, line: Option<usize>) -> Option<String> {
     let is_too_long = |word: &str| {
         let (digits, base) = word.strip_prefix("0x").map_or((word, 10), |digits| (digits, 16));
         digits.len() > 15
@@ -85,11 +86,11 @@ fn long_number(text: &str, line: Option<usize>) -> Option<String> {
     Some(format!("line {number} has a value that is too long for a TOML number: put it in quotes"))
 }
 
-/// What the first letters tell.
-fn beginning(text: &str) -> Option<String> {
+/// Diagnoses a text's start.
+fn diagnose_start(text: &str) -> Option<String> {
     let text = text.trim_start();
     if text.is_empty() {
-        return Some(format!("it is empty: {AGAIN}"));
+        return Some(format!("it is empty: {RECOPY}"));
     }
     if text.starts_with("```") {
         return Some("it contains Markdown code fences: remove the lines that start with ```".to_owned());
@@ -97,15 +98,15 @@ fn beginning(text: &str) -> Option<String> {
     if text.starts_with("{\\rtf") {
         return Some("it was saved as rich text (RTF): save it as plain text".to_owned());
     }
-    // `{"`, `{` or `[` and a line end, and `[{`, as the secrets of Kubernetes show them.
+    // `{"`, `{` or `[` plus newline, and `[{`, in base64 as in Kubernetes secrets.
     if ["eyJ", "ewo", "ew0K", "Wwo", "Ww0K", "W3s"].iter().any(|start| text.starts_with(start)) {
         return Some("it is JSON in base64: decode it with `base64 -d`".to_owned());
     }
     text.starts_with('<').then(|| "it is a web page: download the file itself".to_owned())
 }
 
-/// A letter of this line that web pages and word processors put in the place of a plain one.
-fn odd_letter(text: &str, line: usize) -> Option<String> {
+/// Finds a lookalike character in `line`, such as web pages and word processors insert.
+fn find_lookalike(text: &str, line: usize) -> Option<String> {
     let letters = text.lines().nth(line.checked_sub(1)?)?.chars();
     let what = letters.filter_map(|letter| match letter {
         '\u{201c}'..='\u{201f}' | '\u{2018}'..='\u{201b}' => Some("typographic quotes"),
@@ -117,7 +118,7 @@ fn odd_letter(text: &str, line: usize) -> Option<String> {
     Some(format!("line {line} has {what}, probably pasted from a web page or word processor"))
 }
 
-/// The words of a parser without the texts of the file that it repeats.
+/// Removes quoted file content from a parser's error message.
 pub fn without_content(words: &str) -> String {
     let repeated = |(start, end, instead): (&str, &str, &str)| {
         let ((before, _), (_, after)) = words.split_once(start).zip(words.rsplit_once(end))?;

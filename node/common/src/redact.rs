@@ -1,6 +1,6 @@
 //! Keeps the passwords and API keys in URLs out of error messages.
 
-/// What stands in place of a text that may be a URL.
+/// Placeholder for a text that may be a URL.
 pub const HIDDEN: &str = "(URL not shown)";
 
 /// Whether a text may be a URL, or hold one.
@@ -8,19 +8,20 @@ pub fn may_hold_url(text: &str) -> bool {
     text.contains("://") || text.contains('@')
 }
 
-/// A rejected name or path as it is, unless it may be a URL.
+/// Returns `text`, or a placeholder if it may be a URL.
 pub fn plain(text: &str) -> &str {
     if may_hold_url(text) { HIDDEN } else { text }
 }
 
-/// The TOML parser's report without its quotation (`2 | urls = [...`): the line of a broken URL may hold nothing but its API key.
+/// Removes the quoted source lines (`2 | urls = [...`) from a TOML error: the line of a broken URL may hold
+/// just its API key.
 pub fn toml_error(report: &str) -> String {
     let is_quoted =
         |line: &str| line.trim_start_matches(|c: char| c == ' ' || c.is_ascii_digit()).starts_with('|');
     report.lines().filter(|line| !is_quoted(line)).collect::<Vec<_>>().join("\n")
 }
 
-/// A rejected setting that is no path, in quotes, unless it may be a URL, with or without a scheme.
+/// Quotes a rejected non-path setting, or hides it if it may be a URL, with or without a scheme.
 pub fn quoted(text: &str) -> String {
     // `10.0.0.1/24` is shown.
     let has_path = text.split_once('/').is_some_and(|(_, path)| path.parse::<u8>().is_err());

@@ -1,23 +1,24 @@
-//! How code without a terminal tells its user what is going on.
+//! Lets code without a terminal report progress to the user.
 
 use std::fmt::Arguments;
 
-/// Receives warnings and progress, and is asked before what cannot be undone.
+/// Receives warnings and progress, and confirms irreversible actions.
 pub trait Reporter: Send + Sync {
-    /// A remark for a person. Warnings begin with `warning:`.
+    /// Shows a message. Warnings start with `warning:`.
     fn note(&self, text: Arguments<'_>);
 
-    /// Long work begins. The function that is returned is told how much of `total` is done, and is dropped at the end.
+    /// Starts a progress display. Call the returned function with how much of `total` is done, and drop it at
+    /// the end.
     fn begin(&self, _what: &'static str, _total: u64) -> Box<dyn FnMut(u64) + Send> {
         Box::new(drop)
     }
 
-    /// Whether progress is drawn, so that a note for each step would be noise.
+    /// Whether a progress bar is shown, making per-step messages redundant.
     fn draws_progress(&self) -> bool {
         false
     }
 
-    /// Whether to go on, after a warning about a transaction that cannot be undone.
+    /// Asks whether to proceed after a warning about an irreversible transaction.
     fn agrees(&self, _question: &str) -> bool {
         true
     }

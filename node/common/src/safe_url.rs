@@ -5,17 +5,18 @@ use std::str::FromStr;
 
 use url::Url;
 
-/// A URL whose `Display` and `Debug` show scheme, host and port alone: user, password, path and query may each hold a key.
+/// A URL whose `Display` and `Debug` show scheme, host and port alone: user, password, path and query may
+/// each hold a key.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct SafeUrl(Url);
 
 impl SafeUrl {
-    /// All of it, to connect to. Never for a message.
+    /// The full URL, for connecting. Never log it.
     pub const fn expose(&self) -> &Url {
         &self.0
     }
 
-    /// All of it with a route appended, to connect to. Both may have a query.
+    /// The full URL plus `path`, for connecting. Both may have a query.
     pub fn expose_with(&self, path: &str) -> String {
         let base = self.0[..url::Position::AfterPath].trim_end_matches('/');
         let joint = if path.contains('?') { '&' } else { '?' };
@@ -31,7 +32,7 @@ impl From<Url> for SafeUrl {
 }
 
 impl FromStr for SafeUrl {
-    /// It does not repeat the text.
+    /// Never quotes the input.
     type Err = url::ParseError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -41,9 +42,9 @@ impl FromStr for SafeUrl {
 
 impl fmt::Display for SafeUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Of `user:password@host` the user is taken for the scheme.
+        // In `user:password@host`, the user parses as the scheme.
         let Some(host) = self.0.host_str() else { return f.write_str("(an address without a scheme)") };
-        // A password with a slash in it is taken for host and port.
+        // A password that contains a slash parses as host and port.
         if self.0[url::Position::BeforePath..].contains('@') {
             return write!(f, "{}://(host not shown)", self.0.scheme());
         }

@@ -1,6 +1,7 @@
-//! Takes known secrets out of text that somebody else wrote. Servers repeat the path, the query or the header that they were asked with.
+//! Redacts known secrets from foreign text, because servers echo the path, query or headers of a request.
 //!
-//! A secret is found as it is, in base64 at any alignment and in hex, each also behind escapes, and a long one also in part: errors are cut to a length.
+//! A secret is matched verbatim, in base64 at any alignment and in hex, each also when escaped. Parts of a
+//! long secret match too, because error messages get truncated.
 
 mod escapes;
 #[cfg(test)]
@@ -13,27 +14,28 @@ use std::ops::Range;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD, BASE64_URL_SAFE_NO_PAD, Engine as _};
 use url::Url;
 
-use self::escapes::Reading;
+use self::escapes::Unescaped;
 
-/// What stands in place of a secret.
+/// Replaces a secret in the output.
 const HIDDEN: &str = "***";
-/// So many bytes in a row of a secret are hidden wherever they stand. Fewer would be found by chance among the hex digits of roots.
+/// Any run of this many bytes of a secret is redacted. Shorter runs would match the hex digits of roots by
+/// chance.
 const PART: usize = 12;
-/// So many of its first bytes are hidden where the text breaks off after them.
+/// A secret's prefix of this many bytes is redacted if the text ends there.
 const START: usize = 8;
-/// Shorter base64 says too little to be told from other text.
-const LEAST_BASE64: usize = 6;
-/// Bytes of one secret that are looked for.
+/// Shorter base64 cannot be told apart from ordinary text.
+const MIN_BASE64_LEN: usize = 6;
+/// Max bytes of a secret that are matched.
 const MAX_SECRET: usize = 16 * 1024;
 
-/// Secrets, in the forms in which they are looked for.
+/// The secrets to redact, in all of their encodings.
 #[derive(Clone, Default)]
 pub struct Secrets {
-    /// In lower case, as are the next two.
+    /// Lowercase, like the next two sets.
     parts: HashSet<[u8; PART]>,
     starts: HashSet<[u8; START]>,
     wholes: BTreeSet<Vec<u8>>,
-    /// Those that other words may contain: hidden only where they stand alone.
+    /// Secrets that could occur inside words: redacted only as whole words.
     words: BTreeSet<Vec<u8>>,
 }
 
@@ -43,15 +45,16 @@ impl fmt::Debug for Secrets {
     }
 }
 
-/// Whether a part of an address is more than a word such as `v3`, `beacon` or `mainnet`.
+/// Whether a URL part may be a key, rather than a word like `v3`, `beacon` or `mainnet`.
 #[must_use]
 pub fn may_be_a_key(part: &str) -> bool {
     part.len() >= 16 || (part.len() >= 5 && !part.bytes().all(|byte| byte.is_ascii_lowercase()))
 }
 
 impl Secrets {
-    /// For the answers of the server at `url`. A password that is a plain word is found only beside its user or encoded: answers are told apart by
-    /// their words, and the password `known` must not change what "already known" means.
+    /// Collects `url`'s secrets, to redact its server's responses. A plain-word password matches only encoded
+    /// or beside its user: responses are classified by their text, and the password `known` must not alter
+    /// "already known".
     #[must_use]
     pub fn of_url(url: &Url) -> Self {
         let mut secrets = Self::default();
@@ -59,12 +62,12 @@ impl Secrets {
         secrets
     }
 
-    /// Adds login, path and query of an address, which need not be well-formed.
+    /// Adds the login, path and query of a URL, which may be malformed.
     pub fn add_url(&mut self, url: &str) {
         self.add_address(url, true);
     }
 
-    /// Adds those of every address in a text, such as JSON or a configuration file that cannot be parsed.
+    /// Adds the secrets of every URL in `text`, such as JSON or an unparsable configuration file.
     pub fn add_urls_in(&mut self, text: &str) {
         if text.contains("://") {
             let words = text.split(|letter: char| letter.is_whitespace() || letter == '"');
@@ -90,7 +93,7 @@ impl Secrets {
         }
     }
 
-    /// By its letters and not by a parser, which takes a password with a slash in it for a port and a path.
+    /// Splits the URL by hand, because a URL parser reads a password with a slash as a port and a path.
     fn add_address(&mut self, url: &str, with_words: bool) {
         let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
         if let Some((login, _)) = rest.rsplit_once('@') {
@@ -113,9 +116,9 @@ impl Secrets {
         parts.into_iter().filter(|part| may_be_a_key(part)).for_each(|part| self.add(part));
     }
 
-    /// `in_parts` says how the secret is looked for where it is not encoded; `None`: not at all.
+    /// `in_parts`: whether parts of the unencoded secret match too; `None`: only encodings do.
     fn add_forms(&mut self, secret: &str, in_parts: Option<bool>) {
-        for Reading { mut bytes, .. } in Reading::all(secret) {
+        for Unescaped { mut bytes, .. } in Unescaped::all(secret) {
             bytes.truncate(MAX_SECRET);
             if let Some(in_parts) = in_parts {
                 self.add_form(&bytes, in_parts);
@@ -125,13 +128,13 @@ impl Secrets {
             }
             self.add_form(hex::encode(&bytes).as_bytes(), true);
             self.add_form(BASE64_STANDARD.encode(&bytes).as_bytes(), true);
-            // Within a longer text, the first and the last letter also depend on what stands beside the secret.
+            // Inside longer base64, the first and last characters also depend on the neighbouring bytes.
             for (before, mixed) in [(0, 0), (1, 2), (2, 3)] {
                 let shifted = [&vec![0; before][..], &bytes].concat();
                 let own = mixed..shifted.len().saturating_mul(4) / 3;
                 for text in [BASE64_STANDARD_NO_PAD.encode(&shifted), BASE64_URL_SAFE_NO_PAD.encode(&shifted)]
                 {
-                    if let Some(own) = text.get(own.clone()).filter(|own| own.len() >= LEAST_BASE64) {
+                    if let Some(own) = text.get(own.clone()).filter(|own| own.len() >= MIN_BASE64_LEN) {
                         self.add_form(own.as_bytes(), true);
                     }
                 }
@@ -161,7 +164,7 @@ impl Secrets {
             return text.to_owned();
         }
         let mut is_secret = vec![false; text.len()];
-        for reading in Reading::all(text) {
+        for reading in Unescaped::all(text) {
             for found in self.find(&reading.bytes) {
                 is_secret.get_mut(reading.origin(found)).into_iter().for_each(|bytes| bytes.fill(true));
             }

@@ -1,4 +1,4 @@
-//! Text files as people save them: UTF-8 with or without a byte-order mark, or UTF-16. What is in another encoding is refused, never
+//! Reads text files in UTF-8, with or without a BOM, or in UTF-16. Other encodings are rejected, never
 //! altered.
 
 use std::fs::File;
@@ -7,32 +7,32 @@ use std::path::Path;
 
 use zeroize::{Zeroize, Zeroizing};
 
-/// The mark that some editors put in front of UTF-8 text.
-const UTF8_MARK: [u8; 3] = [0xef, 0xbb, 0xbf];
-/// Enough for a system's bundle of authorities.
+/// The BOM that some editors put before UTF-8 text.
+const UTF8_BOM: [u8; 3] = [0xef, 0xbb, 0xbf];
+/// Enough for a system's CA bundle.
 const MAX_PEM: u64 = 16 << 20;
 
-/// Why a file is not taken for text. Whoever named it must mend it or name another.
+/// Why a file cannot be read as text. The user must fix it or name another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
-    /// An encoding of one byte a letter, or no text at all.
+    /// A single-byte encoding, or binary data.
     #[error("not UTF-8 text (first invalid byte at {0}): save the file as UTF-8")]
     Utf8(usize),
-    /// Half a letter, or a binary file.
+    /// Broken UTF-16, or binary data.
     #[error("invalid UTF-16 text: save the file as UTF-8")]
     Utf16,
     /// An archive, or a compressed file.
     #[error("file is compressed with {0}: unpack it first")]
     Packed(&'static str),
-    /// Not a file.
+    /// Directory.
     #[error("expected a file, found a directory")]
     Folder,
-    /// Longer than any file of its kind.
+    /// Over this size limit, in bytes.
     #[error("file too large (limit {0} bytes): check the path")]
     Long(u64),
 }
 
-/// The text in these bytes, without a byte-order mark. The bytes are wiped where the text does not take them over.
+/// Decodes bytes as text, dropping any BOM. The input is wiped unless the result reuses its buffer.
 ///
 /// # Errors
 /// [`NotText`]
@@ -41,10 +41,10 @@ pub fn decode(mut bytes: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, NotTex
         return Err(NotText::Packed(packer));
     }
     if let Some(word) = utf16_order(&bytes) {
-        return utf16(&bytes, word);
+        return decode_utf16_text(&bytes, word);
     }
-    if bytes.starts_with(&UTF8_MARK) {
-        bytes.drain(..UTF8_MARK.len());
+    if bytes.starts_with(&UTF8_BOM) {
+        bytes.drain(..UTF8_BOM.len());
     }
     String::from_utf8(std::mem::take(&mut *bytes)).map(Zeroizing::new).map_err(|error| {
         let position = error.utf8_error().valid_up_to();
@@ -53,7 +53,7 @@ pub fn decode(mut bytes: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, NotTex
     })
 }
 
-/// The program that packed a file which begins like this.
+/// Detects an archive format from a file's first bytes.
 #[must_use]
 pub fn packer(start: &[u8]) -> Option<&'static str> {
     match start {
@@ -63,12 +63,13 @@ pub fn packer(start: &[u8]) -> Option<&'static str> {
         [0xfd, b'7', b'z', b'X', b'Z', ..] => Some("xz"),
         [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', b'S', b'Y', ..] => Some("bzip2"),
         [b'7', b'z', 0xbc, 0xaf, ..] => Some("7-Zip"),
-        // The mark of POSIX, and that of GNU.
+        // Tar's magic bytes: POSIX, then GNU.
         _ => matches!(start.get(257..265)?, b"ustar\x0000" | b"ustar  \0").then_some("tar"),
     }
 }
 
-/// PowerShell and Notepad write UTF-16 with a mark; other tools leave it out, and no text begins with a zero byte in UTF-8.
+/// Detects UTF-16 and its byte order. PowerShell and Notepad write a BOM; without one, a zero byte at the
+/// start reveals it.
 fn utf16_order(start: &[u8]) -> Option<fn([u8; 2]) -> u16> {
     match start {
         [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
@@ -79,9 +80,9 @@ fn utf16_order(start: &[u8]) -> Option<fn([u8; 2]) -> u16> {
     }
 }
 
-fn utf16(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, NotText> {
+fn decode_utf16_text(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, NotText> {
     let (pairs, rest) = bytes.as_chunks::<2>();
-    // A unit takes at most three bytes, so that the text is never moved and leaves no copy behind.
+    // A code unit needs at most three bytes, so the buffer never reallocates and leaves no copy.
     let mut text = Zeroizing::new(String::with_capacity(pairs.len().saturating_mul(3)));
     for letter in char::decode_utf16(pairs.iter().map(|pair| word(*pair))) {
         match letter {
@@ -96,7 +97,7 @@ fn utf16(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, No
 /// Reads a text file of at most `limit` bytes.
 ///
 /// # Errors
-/// It cannot be read, is a folder or larger, or is no text.
+/// It is unreadable, a directory, too large or not text.
 pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
     let (file, length) = open(path, limit)?;
     let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(length).unwrap_or_default()));
@@ -105,10 +106,11 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
     if u64::try_from(bytes.len()).is_ok_and(|length| length > limit) {
         return Err(too_long(limit));
     }
-    decode(bytes).map_err(invalid)
+    decode(bytes).map_err(invalid_data)
 }
 
-/// The text of a long file without secrets, as UTF-8 and piece by piece. Its reader must check that it is UTF-8. UTF-16 is read whole.
+/// Streams a large file without secrets as UTF-8, which the caller must validate. A UTF-16 file is read into
+/// memory whole.
 ///
 /// # Errors
 /// As [`read`].
@@ -116,18 +118,18 @@ pub fn stream(path: &Path, limit: u64) -> io::Result<Box<dyn Read>> {
     let mut file = BufReader::new(open(path, limit)?.0.take(limit));
     let start = file.fill_buf()?;
     if let Some(packer) = packer(start) {
-        return Err(invalid(NotText::Packed(packer)));
+        return Err(invalid_data(NotText::Packed(packer)));
     }
     if utf16_order(start).is_some() {
         return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *read(path, limit)?))));
     }
-    if start.starts_with(&UTF8_MARK) {
-        file.consume(UTF8_MARK.len());
+    if start.starts_with(&UTF8_BOM) {
+        file.consume(UTF8_BOM.len());
     }
     Ok(Box::new(file))
 }
 
-/// The file and its length. One that is too long is refused before it takes any memory.
+/// Returns the open file and its length. Rejects an oversized file before reading it.
 fn open(path: &Path, limit: u64) -> io::Result<(File, u64)> {
     let file = File::open(path).map_err(|error| crate::credentials::with_advice(path, error))?;
     let metadata = file.metadata()?;
@@ -141,18 +143,18 @@ fn too_long(limit: u64) -> io::Error {
     io::Error::new(io::ErrorKind::FileTooLarge, NotText::Long(limit))
 }
 
-fn invalid(error: NotText) -> io::Error {
+fn invalid_data(error: NotText) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
-/// Reads certificates or a key in PEM. Lines may be indented, as after copying them from YAML or a web page. Files
-/// that were joined may each have had a byte-order mark, or no last line end.
+/// Reads certificates or a key in PEM. Tolerates indented lines, as when copied from YAML or a web page, and
+/// concatenated files that each had a BOM or lacked the final newline.
 ///
 /// # Errors
 /// As [`read`].
 pub fn read_pem(path: &Path) -> io::Result<Zeroizing<String>> {
     let text = read(path, MAX_PEM)?;
-    // With room for more line ends, so that a key is never moved and leaves no copy behind.
+    // Reserves room for added newlines, so that no reallocation leaves a copy of a key.
     let mut pem = Zeroizing::new(String::with_capacity(text.len().saturating_mul(2)));
     for line in text.lines().flat_map(|line| line.split('\u{feff}')).map(str::trim) {
         match line.split_once("----------BEGIN") {
@@ -179,7 +181,7 @@ mod tests {
         let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
         for bytes in [
             text.as_bytes().to_vec(),
-            [&UTF8_MARK, text.as_bytes()].concat(),
+            [&UTF8_BOM, text.as_bytes()].concat(),
             [&[0xff, 0xfe], little.as_slice()].concat(),
             [&[0xfe, 0xff], big.as_slice()].concat(),
             little,
@@ -203,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_packed_file_is_told_by_its_packer() {
-        let tar = |mark: &[u8]| [&[b'a'; 257][..], mark].concat();
+        let tar = |magic: &[u8]| [&[b'a'; 257][..], magic].concat();
         for (bytes, packer) in [
             (b"\x1f\x8b\x08\0".to_vec(), "gzip"),
             (b"PK\x03\x04\x14\0".to_vec(), "zip"),
@@ -233,11 +235,11 @@ mod tests {
     }
 
     #[test]
-    fn folders_and_large_files_are_named_as_such() {
-        let folder = tempfile::tempdir().unwrap();
-        let error = read(folder.path(), 10).unwrap_err();
+    fn directories_and_large_files_are_named_as_such() {
+        let dir = tempfile::tempdir().unwrap();
+        let error = read(dir.path(), 10).unwrap_err();
         assert!(error.to_string().contains("directory"), "{error}");
-        let path = folder.path().join("text");
+        let path = dir.path().join("text");
         std::fs::write(&path, "12345678901").unwrap();
         assert_eq!(read(&path, 10).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
         assert_eq!(read(&path, 11).unwrap().as_str(), "12345678901");

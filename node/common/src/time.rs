@@ -1,7 +1,7 @@
 //! The wall clock, and timestamps as text.
 //!
-//! No other module of the program reads the system's time (`app/tests/project/clock.rs` enforces that), so the
-//! simulator has one clock to replace.
+//! No other module of the program reads the system's time (`app/tests/project/clock.rs` enforces that), so
+//! the simulator has one clock to replace.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -32,7 +32,8 @@ pub fn unix_micros() -> u64 {
     u64::try_from(unix_time().as_micros()).unwrap_or(u64::MAX)
 }
 
-/// ISO 8601 in UTC with milliseconds, such as `2023-12-10T09:46:49.972Z`. What lies beyond the year 9999 is written as its end.
+/// Formats as ISO 8601 in UTC with milliseconds, such as `2023-12-10T09:46:49.972Z`. Clamps to the end of the
+/// year 9999.
 pub fn iso8601(unix_millis: u64) -> String {
     let at = OffsetDateTime::from_unix_timestamp_nanos(i128::from(unix_millis) * 1_000_000);
     at.map_or_else(

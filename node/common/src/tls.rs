@@ -1,6 +1,7 @@
-//! Which servers a client trusts: the public authorities, those of this machine, and those in a file.
+//! TLS client setup. Clients trust the public certificate authorities (CAs), the system's, and a file's.
 //!
-//! The public authorities are built in, so that a container image needs no certificate store. No process-wide TLS provider is needed.
+//! The public CAs are built in, so a container image needs no certificate store. No process-wide TLS provider
+//! is needed.
 
 pub mod expiry;
 mod pinned;
@@ -26,21 +27,21 @@ pub use self::pinned::pinned;
 use crate::sync::Mutex;
 use crate::{Unusable, text};
 
-/// Read once: a machine has some hundred, and connections are made again and again.
+/// The public and system CAs, loaded once: there are hundreds and we connect often.
 static USUAL: LazyLock<Trusted> =
     LazyLock::new(|| Trusted::usual(rustls_native_certs::load_native_certs().certs));
 
-/// The setting `ca_file`. It belongs to the process as the machine's authorities do, so that no client can miss it.
+/// The setting `ca_file`. It is process-wide, like the system's CAs, so that every client uses it.
 static CA_FILE: LazyLock<Mutex<Option<CaFile>>> = LazyLock::new(|| Mutex::new(None));
 
 struct CaFile {
     path: PathBuf,
-    /// The usual authorities and the file's, once it has been read.
+    /// The default CAs plus the file's; `None` until it is read.
     trusted: Option<Trusted>,
 }
 
-/// Adds the certificates of a file to [the usual trust](Trust::Usual), in place of a file named before. It is read
-/// when the first client is made, so a command that connects to nothing does not depend on it.
+/// Adds a file's certificates to [the default CAs](Trust::Usual), replacing any earlier file. It is read when
+/// the first client is built, so a command that connects to nothing does not need it.
 pub fn set_ca_file(path: &Path) {
     *CA_FILE.lock() = Some(CaFile { path: path.to_owned(), trusted: None });
 }
@@ -67,7 +68,7 @@ fn usual() -> Result<Trusted, Unusable> {
     }
 }
 
-/// Authorities, and those of their certificates that a server may show as its own.
+/// Trusted CAs, and the certificates that a server may present as its own.
 #[derive(Clone)]
 struct Trusted {
     roots: RootCertStore,
@@ -77,7 +78,7 @@ struct Trusted {
 impl Trusted {
     fn usual(of_machine: Vec<CertificateDer<'static>>) -> Self {
         let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() };
-        // Machines have some that cannot be read, and do without them.
+        // Skips system certificates that cannot be parsed.
         roots.add_parsable_certificates(of_machine.iter().cloned());
         Self { roots, given: of_machine.into() }
     }
@@ -89,29 +90,30 @@ impl Trusted {
     }
 }
 
-/// Whom a client trusts. Certificates are in PEM, and may be those of authorities or of the servers themselves.
+/// The certificates that a client trusts, in PEM: those of CAs, or of the servers themselves.
 #[derive(Debug, Clone, Copy, Default)]
 pub enum Trust<'a> {
-    /// The public authorities, those of this machine, and those of [`set_ca_file`].
+    /// The default: public CAs, the system's CAs, and those of [`set_ca_file`].
     #[default]
     Usual,
-    /// These too.
+    /// Plus these
     Also(&'a str),
-    /// These alone.
+    /// Only these.
     Only(&'a str),
 }
 
-/// Checks the certificates of servers.
+/// Verifies server certificates.
 ///
-/// Many sign their own. By the habit of `openssl req -x509`, which the containers of `ssv-dkg` have too, such a certificate calls itself
-/// an authority, and authorities are no servers to the library. One that the machine or a file holds as it is may be both, when everything else about it is right.
+/// Many servers use a self-signed one. `openssl req -x509`, which the `ssv-dkg` containers use too, flags it
+/// as a CA, and rustls rejects a CA as a server certificate. We accept it if the system or a file trusts
+/// exactly that certificate and it is otherwise valid.
 #[derive(Debug)]
 struct Verifier {
     authorities: Arc<WebPkiServerVerifier>,
     given: Arc<[CertificateDer<'static>]>,
 }
 
-/// A client's side of TLS. `identity` is its own certificate and key in PEM, for servers that ask for one.
+/// Builds a TLS client config. `identity` is the client certificate and key in PEM, for mutual TLS.
 ///
 /// # Errors
 /// The certificates or the key cannot be used.
@@ -124,17 +126,17 @@ pub fn config(trust: Trust<'_>, identity: Option<&str>) -> Result<ClientConfig, 
     builder.with_client_auth_cert(certificates(pem)?, key).map_err(unusable)
 }
 
-/// The same without an identity, trusting the certificates in a file too.
+/// Builds a TLS client config that also trusts the certificates in `file`.
 ///
 /// # Errors
-/// The file cannot be read, or holds no certificate that can be used.
+/// The file cannot be read, or holds no usable certificate.
 pub fn client(file: Option<&Path>) -> Result<ClientConfig, Unusable> {
     let Some(path) = file else { return config(Trust::Usual, None) };
     let made = read_pem(path).and_then(|pem| config(Trust::Also(&pem), None));
     made.map_err(|why| Unusable(format!("{} cannot be used for certificates: {why}", path.display())))
 }
 
-/// Why there is no connection to a server that has [the usual trust](Trust::Usual), and what to do if the reason is TLS.
+/// Appends advice to a connection error caused by TLS, for clients that use [the default CAs](Trust::Usual).
 pub fn with_advice(why: String) -> String {
     let advice = [
         ("InvalidContentType", "this port has no TLS: use http:// or ws:// instead of https:// or wss://"),
@@ -153,7 +155,7 @@ pub fn with_advice(why: String) -> String {
     }
 }
 
-/// A binary file is most likely one of the other formats that authorities hand out.
+/// Reads a PEM file. For a binary file, suggests converting from DER or PKCS #12.
 fn read_pem(path: &Path) -> Result<Zeroizing<String>, Unusable> {
     text::read_pem(path).map_err(|error| match error.kind() == ErrorKind::InvalidData {
         true => Unusable(format!("{error}; if it is DER or PKCS #12, convert it to PEM with openssl")),
@@ -187,8 +189,9 @@ impl Verifier {
     }
 }
 
-/// Whether nothing is wrong with a certificate but that it calls itself an authority. That is looked at after the dates.
-fn is_authority(error: &Error) -> bool {
+/// Whether the error is that a server presented a CA certificate. rustls checks that after the validity
+/// dates.
+fn is_ca_used_as_server(error: &Error) -> bool {
     let Error::InvalidCertificate(CertificateError::Other(OtherError(cause))) = error else { return false };
     cause.to_string() == "CaUsedAsEndEntity"
 }
@@ -205,7 +208,7 @@ impl ServerCertVerifier for Verifier {
         let verified =
             self.authorities.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
         match verified {
-            Err(error) if is_authority(&error) => {
+            Err(error) if is_ca_used_as_server(&error) => {
                 if !self.given.contains(end_entity) {
                     return Err(CertificateError::UnknownIssuer.into());
                 }

@@ -1,15 +1,15 @@
-//! Addresses of servers as people type them.
+//! Parses server URLs as users type them.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use url::Url;
 use zeroize::Zeroizing;
 
-/// Where a parser ends login and host, although generated passwords hold these too.
+/// Characters that end a URL's login and host, but occur in generated passwords.
 const ENDS_HOST: [char; 4] = ['/', '?', '#', '\\'];
 const ESCAPED_IN_LOGIN: &AsciiSet = &CONTROLS.add(b'/').add(b'?').add(b'#').add(b'\\');
 
-/// An address as it is asked for: `host:port` alone means http, and a password is escaped where it must be.
+/// Normalises a URL: a bare `host:port` gets `http://`, and a password is escaped where necessary.
 #[must_use]
 pub fn with_scheme(text: &str) -> String {
     let text = text.trim();
@@ -23,18 +23,18 @@ pub fn with_scheme(text: &str) -> String {
     }
 }
 
-/// Under a scheme without a port of its own, which the parser would drop.
+/// Parses with a dummy scheme, so that no default port is dropped.
 fn parse_bare(text: &str) -> Option<Url> {
     Url::parse(&format!("any://{text}")).ok()
 }
 
-/// Whether an address without its scheme begins with a host, and not with `user:` and a part of a password.
+/// Whether a URL without its scheme begins with a host, rather than `user:` and part of a password.
 fn has_host(text: &str) -> bool {
     let host = text.split(ENDS_HOST).next().unwrap_or_default();
     !host.ends_with(':') && parse_bare(host).is_some()
 }
 
-/// Changes only what could not be sent as it stands: `host:1/a@b` has a path.
+/// Escapes the login only where necessary: in `host:1/a@b`, `/a@b` is a path.
 fn with_escaped_login(text: &str) -> String {
     let Some((login, host)) = text.rsplit_once('@') else { return text.to_owned() };
     let is_path = login.matches(ENDS_HOST).next().is_some_and(|end| "/?".contains(end)) && has_host(login);
@@ -45,13 +45,13 @@ fn with_escaped_login(text: &str) -> String {
     format!("{}@{host}", utf8_percent_encode(&login, ESCAPED_IN_LOGIN))
 }
 
-/// A text without its percent-encoding; `None` if that gives no text, so that its `%` are plain letters.
+/// Percent-decodes `text`. `None` if the result is not UTF-8, which means that each `%` is literal.
 #[must_use]
 pub fn decoded(text: &str) -> Option<String> {
     percent_decode_str(text).decode_utf8().ok().map(Into::into)
 }
 
-/// Takes the login out of an address, as the value of an `Authorization` header.
+/// Removes the URL's login and returns it as an `Authorization` header value.
 pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
     let login = Zeroizing::new(format!("{}:{}", url.username(), url.password().unwrap_or_default()));
     url.set_password(None).and_then(|()| url.set_username("")).ok().filter(|()| *login != ":")?;
@@ -60,32 +60,32 @@ pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
     Some(header)
 }
 
-/// The addresses in one text. The Go node separates them by `;`, other programs by commas or blanks. A password or a path may hold these
-/// letters too, so they separate only where one address has ended and another begins.
+/// Splits a list of URLs. The Go node separates them by `;`, other programs by commas or spaces. A password
+/// or path may contain these characters too, so they split only where one URL ends and another begins.
 #[must_use]
 pub fn split(text: &str) -> Vec<&str> {
-    let mut rest = text.trim_matches(separates);
+    let mut rest = text.trim_matches(is_separator);
     let mut addresses = Vec::new();
     while let Some((one, more)) = rest
-        .match_indices(separates)
+        .match_indices(is_separator)
         .map(|(at, _)| rest.split_at(at))
         .find(|(before, after)| is_boundary(before, after))
     {
         addresses.push(one);
-        rest = more.trim_start_matches(separates);
+        rest = more.trim_start_matches(is_separator);
     }
     addresses.extend(Some(rest).filter(|rest| !rest.is_empty()));
     addresses
 }
 
-fn separates(letter: char) -> bool {
+fn is_separator(letter: char) -> bool {
     matches!(letter, ';' | ',') || letter.is_whitespace()
 }
 
 /// `after` begins with a separator.
 fn is_boundary(before: &str, after: &str) -> bool {
     let before = before.split_once("://").map_or(before, |(_, rest)| rest);
-    let next = after.split(separates).find(|word| !word.is_empty()).unwrap_or_default();
+    let next = after.split(is_separator).find(|word| !word.is_empty()).unwrap_or_default();
     if has_scheme(next) {
         // As in `?upstreams=http://a,http://b`.
         let is_in_query = before.split_once('?').is_some_and(|(_, query)| query.contains("://"));
@@ -98,21 +98,21 @@ fn is_boundary(before: &str, after: &str) -> bool {
     let has_port = with_scheme(next) != next;
     let is_login_ahead = after.split("://").next().is_some_and(|own| own.contains('@'));
     if is_login_ahead {
-        // Half a login is the end of a password.
+        // A login without `:` ends a password.
         let is_whole = next.split_once('@').is_none_or(|(login, _)| login.contains(':'));
-        // But after a path, or after a login and a port, it is the key of the next server.
+        // But after a path, or after a login and a port, it is the next server's API key.
         let has_ended = parse_bare(before)
             .is_some_and(|url| !url.path().is_empty() || before.contains('@') && url.port().is_some());
         return has_port && (is_whole || has_ended) && has_host(&with_escaped_login(before));
     }
-    // No host has a separator in its name.
+    // Host names contain no separators.
     has_port || !before.contains(ENDS_HOST)
 }
 
-/// The address of a setting that takes one.
+/// Normalises a setting's single URL.
 ///
 /// # Errors
-/// There are several. The text is not repeated.
+/// It holds several. The error does not quote them.
 pub fn only(text: &str) -> Result<String, &'static str> {
     match split(text).as_slice() {
         [] => Ok(String::new()),

@@ -7,12 +7,12 @@ pub fn plural<N: Display + Copy + PartialEq + From<u8>>(count: N, noun: &str) ->
     format!("{count} {noun}{}", by_count(count, "", "s"))
 }
 
-/// The wording that agrees with a count, where more than a noun's ending changes.
+/// Picks `one` or `many` by the count, for plurals that need more than an "s".
 pub fn by_count<'a, N: Copy + PartialEq + From<u8>>(count: N, one: &'a str, many: &'a str) -> &'a str {
     if count == N::from(1) { one } else { many }
 }
 
-/// A list as the command line takes it.
+/// Comma-joins items, as the CLI takes.
 pub fn listed(items: &[impl ToString]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

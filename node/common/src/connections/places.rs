@@ -1,5 +1,5 @@
-//! Who has a connection, and who gives way when there is no room: of those that are not being answered, the one that has waited longest at the address
-//! that has most of them. So a flood from elsewhere pushes out only itself.
+//! Tracks open connections, and evicts one when a limit is reached: the longest-idle connection of the
+//! address that has the most idle ones. So a flood from another address evicts only its own connections.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -12,7 +12,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use super::Limits;
 use crate::sync::Mutex;
 
-/// One customer's addresses: with IPv6 that is a network of 64 bits.
+/// The key for per-address limits: the IPv4 address, or IPv6's /64.
 #[must_use]
 pub fn network_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
@@ -24,14 +24,14 @@ pub fn network_of(address: IpAddr) -> IpAddr {
     }
 }
 
-/// A connection's place among the others.
+/// A connection's idle or busy state.
 #[derive(Debug, Clone)]
 pub struct Place {
-    /// `None` while it is being answered.
+    /// `None` while handling a request.
     waits_since: Arc<Mutex<Option<Instant>>>,
 }
 
-/// While this lives, its connection gives way to no other.
+/// Guard that protects a busy connection from eviction.
 #[derive(Debug)]
 pub struct Answering(Place);
 
@@ -54,16 +54,16 @@ impl Drop for Answering {
     }
 }
 
-struct Taken {
+struct OpenConnection {
     network: IpAddr,
     place: Place,
     task: AbortHandle,
 }
 
-/// The connections of one port. They end when this is dropped.
+/// The open connections of one port. Drop closes them all.
 pub(super) struct Places {
     limits: Limits,
-    taken: Vec<Taken>,
+    taken: Vec<OpenConnection>,
     tasks: JoinSet<()>,
 }
 
@@ -72,7 +72,7 @@ impl Places {
         Self { limits, taken: Vec::new(), tasks: JoinSet::new() }
     }
 
-    /// Runs the session of a new connection, if there is room or somebody gives way.
+    /// Spawns a new connection's session, if there is room or one can be evicted.
     pub(super) fn admit<F: Future<Output = ()> + Send + 'static>(
         &mut self,
         from: IpAddr,
@@ -84,17 +84,17 @@ impl Places {
         let own = self.taken.iter().filter(|taken| taken.network == network).count();
         let is_own_full = own >= self.limits.per_address;
         if is_own_full || self.taken.len() >= self.limits.total {
-            let Some(position) = self.giving_way(is_own_full.then_some(network)) else { return };
+            let Some(position) = self.choose_eviction(is_own_full.then_some(network)) else { return };
             self.taken.remove(position).task.abort();
         }
         let place = Place { waits_since: Arc::new(Mutex::new(Some(Instant::now()))) };
         let task = self.tasks.spawn(session(place.clone()));
-        self.taken.push(Taken { network, place, task });
+        self.taken.push(OpenConnection { network, place, task });
     }
 
-    fn giving_way(&self, only_of: Option<IpAddr>) -> Option<usize> {
+    fn choose_eviction(&self, only_of: Option<IpAddr>) -> Option<usize> {
         let (mut waiting, mut by_network) = (Vec::new(), HashMap::<IpAddr, usize>::new());
-        for (position, Taken { network, place, .. }) in self.taken.iter().enumerate() {
+        for (position, OpenConnection { network, place, .. }) in self.taken.iter().enumerate() {
             if only_of.is_none_or(|only| only == *network)
                 && let Some(since) = *place.waits_since.lock()
             {
@@ -108,7 +108,7 @@ impl Places {
     }
 
     /// Waits until all connections have ended.
-    pub(super) async fn empty(&mut self) {
+    pub(super) async fn wait_until_empty(&mut self) {
         while self.tasks.join_next().await.is_some() {}
     }
 }

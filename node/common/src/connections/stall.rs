@@ -11,7 +11,7 @@ use tokio::time::{Sleep, sleep};
 pub(super) struct StallLimit<S> {
     stream: S,
     limit: Duration,
-    /// Runs while a write makes no progress.
+    /// Timeout of a stalled write.
     stall: Option<Pin<Box<Sleep>>>,
 }
 

@@ -91,7 +91,7 @@ async fn a_stop_waits_for_an_answer_but_not_for_a_request() {
         sleep(SECOND).await;
         let began = Instant::now();
         stop.cancel();
-        places.empty().await;
+        places.wait_until_empty().await;
         assert_eq!(began.elapsed().as_secs(), seconds, "{request}");
     }
 }

@@ -1,4 +1,5 @@
-//! When the certificates expire that this process shows to others. The list belongs to the process, so that no server or client is forgotten.
+//! Expiry dates of the certificates that this process presents. The list is process-wide, so that it covers
+//! every server and client.
 //!
 //! **Bound**: one entry for each file that a setting names.
 
@@ -33,7 +34,7 @@ pub fn all() -> BTreeMap<PathBuf, u64> {
     IN_USE.lock().clone()
 }
 
-/// The TLS library tells the date only when it refuses a certificate as expired, which it checks first.
+/// Returns the expiry date. rustls reveals it only in an "expired" error, and checks that first.
 fn not_after(certificate: &CertificateDer<'_>) -> Option<u64> {
     let (parsed, end_of_time) =
         (ParsedCertificate::try_from(certificate).ok()?, UnixTime::since_unix_epoch(Duration::MAX));

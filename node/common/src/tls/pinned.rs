@@ -1,6 +1,6 @@
-//! Trust in the one certificate that a server's own file holds.
+//! Certificate pinning: trusts only the certificate in the server's own file.
 //!
-//! A command reaches its node at an address of the same machine, which a public authority does not certify.
+//! A command reaches its node at a local address, which no public CA certifies.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ struct Pinned {
     algorithms: WebPkiSupportedAlgorithms,
 }
 
-/// A client's side of TLS for the server that has the key of the first certificate in `file`, whatever its names
-/// and dates; without a file, for no server. The file is read at each handshake, since it may be renewed.
+/// Builds a TLS client config that trusts only the first certificate in `file`, ignoring its names and dates;
+/// with `None`, no server. The file is read at each handshake, since it may be renewed.
 ///
 /// # Errors
 /// TLS cannot be set up.

@@ -1,4 +1,4 @@
-//! A server's certificate, read again when its files change: public authorities renew theirs every few weeks.
+//! A server's certificate, reloaded when its files change: public CAs renew certificates every few weeks.
 
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt;
@@ -18,36 +18,36 @@ use super::{expiry, read_pem, unusable};
 use crate::Unusable;
 use crate::sync::Mutex;
 
-/// How often the files are looked at.
+/// Poll interval for the files.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Tells one content of a file from the next: inode, length and time of the last change. `None` for what is missing, or is no regular
-/// file: a pipe can be read only once.
-type Stamp = Option<(u64, u64, i64, i64)>;
+/// Identifies a file's version: inode, length and change time. `None` if it is missing or not a regular file:
+/// a pipe can be read only once.
+type FileVersion = Option<(u64, u64, i64, i64)>;
 
-/// A certificate chain and its key, as their files last held a usable pair.
+/// The last valid certificate chain and key read from the files.
 #[derive(Debug)]
 struct Certificate(Mutex<Arc<CertifiedKey>>);
 
-/// A server's side of TLS. It follows the files until it is dropped, and names its `purpose` in the log. That
-/// takes a thread: a disk that hangs must not hold up the node's duties.
+/// Builds a TLS server config that reloads the files until it is dropped; `purpose` is for the log. A thread
+/// polls them, so that a hanging disk cannot delay the node's duties.
 ///
 /// # Errors
-/// A file cannot be read, or the two do not belong together.
+/// A file cannot be read, or the key does not match the chain.
 pub fn config(chain: &Path, key: &Path, purpose: &'static str) -> Result<Arc<ServerConfig>, Unusable> {
-    let stamps = [chain, key].map(stamp);
-    let certificate = Arc::new(Certificate(Mutex::new(take(chain, key)?)));
+    let stamps = [chain, key].map(file_version);
+    let certificate = Arc::new(Certificate(Mutex::new(load(chain, key)?)));
     let (followed, chain, key) = (Arc::downgrade(&certificate), chain.to_owned(), key.to_owned());
     thread::Builder::new()
         .name("certificate".to_owned())
-        .spawn(move || follow(&followed, &chain, &key, stamps, purpose))
+        .spawn(move || reload_on_change(&followed, &chain, &key, stamps, purpose))
         .map_err(|error| Unusable(format!("cannot start a thread: {error}; raise the limit of tasks")))?;
     let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()));
     let builder = builder.with_safe_default_protocol_versions().map_err(unusable)?;
     Ok(Arc::new(builder.with_no_client_auth().with_cert_resolver(certificate)))
 }
 
-/// Whether the files can be served.
+/// Validates certificate and key.
 ///
 /// # Errors
 /// As [`config`].
@@ -61,17 +61,23 @@ impl ResolvesServerCert for Certificate {
     }
 }
 
-/// Files that cannot be used are tried again and again, and warned of once.
-fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served: [Stamp; 2], purpose: &str) {
+/// Reloads the files when they change. Retries bad files, but warns once.
+fn reload_on_change(
+    certificate: &Weak<Certificate>,
+    chain: &Path,
+    key: &Path,
+    mut served: [FileVersion; 2],
+    purpose: &str,
+) {
     let mut warned = served;
     loop {
         thread::sleep(INTERVAL);
         let Some(certificate) = certificate.upgrade() else { return };
-        let now = [chain, key].map(stamp);
+        let now = [chain, key].map(file_version);
         if now == served || now.contains(&None) {
             continue;
         }
-        match take(chain, key) {
+        match load(chain, key) {
             Ok(renewed) => {
                 tracing::info!(file = %chain.display(), "serving a renewed certificate for {purpose}");
                 *certificate.0.lock() = renewed;
@@ -86,14 +92,14 @@ fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served:
     }
 }
 
-/// Reads a pair in order to serve it.
-fn take(chain: &Path, key: &Path) -> Result<Arc<CertifiedKey>, Unusable> {
+/// Loads the pair and notes expiry.
+fn load(chain: &Path, key: &Path) -> Result<Arc<CertifiedKey>, Unusable> {
     let pair = read(chain, key)?;
     pair.cert.iter().take(1).for_each(|certificate| expiry::record_der(chain, certificate));
     Ok(pair)
 }
 
-fn stamp(path: &Path) -> Stamp {
+fn file_version(path: &Path) -> FileVersion {
     let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     Some((file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
 }
