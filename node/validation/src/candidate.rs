@@ -1,4 +1,4 @@
-//! A message that broke no rule, with what remains to be done before it is accepted.
+//! A message that passed the rules, but still needs its signatures checked.
 
 use types::{
     CommitteeId, OperatorId, PartialSignatureMessages, QbftMessage, RsaSignature, SignedSsvMessage, Slot,
@@ -10,7 +10,7 @@ use crate::seen::Update;
 /// The decoded data of a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {
-    /// A step of consensus.
+    /// A QBFT message.
     Consensus(QbftMessage),
     /// One operator's partial signatures.
     PartialSignatures(PartialSignatureMessages),
@@ -30,7 +30,7 @@ impl Content {
 /// One RSA signature to verify: PKCS#1 v1.5 over `digest`, with the operator's registered key.
 #[derive(Clone, Copy, Debug)]
 pub struct SignatureCheck<'a> {
-    /// Whose key.
+    /// Signer ID.
     pub signer: OperatorId,
     /// SHA-256 of the signed bytes.
     pub digest: [u8; 32],
@@ -38,7 +38,7 @@ pub struct SignatureCheck<'a> {
     pub signature: &'a RsaSignature,
 }
 
-/// A message that broke no rule. It must not be accepted before every [`SignatureCheck`] holds and the update is
+/// A message that passed every rule. Accept it only after every [`SignatureCheck`] passes and its update is
 /// committed.
 #[derive(Debug)]
 #[must_use = "a candidate is neither delivered nor remembered until its signatures hold and its update is committed"]
@@ -49,9 +49,9 @@ pub struct Candidate {
     pub content: Content,
     /// The fork of its slot.
     pub fork: SsvFork,
-    /// Whose duty it is.
+    /// Its committee.
     pub committee: CommitteeId,
-    /// What will have been seen; for [`crate::SeenState::commit`].
+    /// The change to pass to [`crate::SeenState::commit`].
     pub update: Update,
 }
 
@@ -62,7 +62,7 @@ impl Candidate {
         self.content.slot()
     }
 
-    /// The signatures that remain to be checked; hashes the message once for all of them. One that fails is
+    /// Returns the RSA signatures still to verify, hashing the message only once. A failure means
     /// [`crate::Refusal::SignatureVerification`].
     pub fn signature_checks(&self) -> impl Iterator<Item = SignatureCheck<'_>> {
         let digest = self.message.ssv_message.signed_digest();

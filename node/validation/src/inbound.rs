@@ -5,34 +5,34 @@ use std::sync::Arc;
 use types::MessageId;
 pub use types::Topic;
 
-/// The peer that forwarded a message, as opaque bytes. What was seen is kept per forwarder, so that each answers for what
-/// it forwards and for nothing else.
+/// The ID of the peer that forwarded a message, as opaque bytes. Seen messages are tracked per peer, so that
+/// each is judged only by what it forwards.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PeerKey(Arc<[u8]>);
 
 impl PeerKey {
-    /// From the peer's id.
+    /// Wraps a peer ID.
     #[must_use]
     pub fn new(id: &[u8]) -> Self {
         Self(id.into())
     }
 }
 
-/// A message as it came.
+/// A received message.
 #[derive(Clone, Copy, Debug)]
 pub struct Inbound<'a> {
     /// The encoded [`types::SignedSsvMessage`], unchecked.
     pub data: &'a [u8],
-    /// Where it came.
+    /// Gossip topic.
     pub topic: Topic,
-    /// From whom.
+    /// The peer.
     pub forwarder: &'a PeerKey,
-    /// When, in Unix milliseconds.
+    /// Arrival time, in Unix ms.
     pub received_at_millis: u64,
 }
 
-/// The message id that a payload names, read without decoding it, so only a hint: the third offset of the envelope points at the
-/// inner message, whose id follows its kind.
+/// Reads the message ID from a payload without decoding it, so it is only a hint. The envelope's third SSZ
+/// offset points at the inner message, whose ID follows its type.
 #[must_use]
 pub fn claimed_id(payload: &[u8]) -> Option<MessageId> {
     let offset = u32::from_le_bytes(*payload.get(8..12)?.first_chunk()?);

@@ -1,11 +1,11 @@
 //! Gossip validation: accept, ignore or reject a message.
 //!
-//! The reference's rules are run in their order, up to the first that is broken, and nothing is changed:
-//! [`Context::examine`] decodes a message and applies what needs no memory, [`Examined::judge`] the rest, duplicates among it.
-//! What comes out is a [`Candidate`]: the decoded message, the RSA signatures that remain to be checked
-//! (by the caller, on its pool for heavy mathematics) and an [`Update`] of what has been seen. Only if the
-//! signatures hold and the message is acted on does the caller [`SeenState::commit`] the update; the state is looked
-//! at once more at that moment, because another message may have come in between.
+//! The Go node's rules run in order, up to the first that fails, without changing any state:
+//! [`Context::examine`] decodes a message and applies the stateless rules, [`Examined::judge`] the rest, such
+//! as duplicate checks. The result is a [`Candidate`]: the decoded message, the RSA signatures still to
+//! verify (by the caller, on its crypto pool) and an [`Update`] of the seen state. The caller calls
+//! [`SeenState::commit`] only if the signatures are valid and it acts on the message. The commit checks the
+//! seen state again, because another message may have arrived in between.
 //!
 //! ```text
 //! bytes, topic, forwarder, receive time
@@ -16,25 +16,30 @@
 //!   (the caller)      RSA                                          56, 76
 //! ```
 //!
-//! The numbers count the reference's rules (ssv `message/validation`) in their order; each [`Refusal`] carries
-//! its own, and [`Refusal::verdict`] is the whole policy. `RULES.md` beside this crate shows them all. The order matters: a message that breaks two rules must be
-//! punished or spared as the other implementations do it. Rules that cannot be broken by what comes off the wire
-//! have no refusal: an absent message (4, 14), a registry that fails to answer (12; ours is in memory), data above
-//! the consensus limit (16, 29; the SSZ limit is lower), a hash that fails (34; the number is that of two rules of our own).
+//! The numbers count the Go node's rules (ssv `message/validation`) in order. Each [`Refusal`] carries its
+//! numbers, and [`Refusal::verdict`] is the whole policy. This crate's `RULES.md` lists them all. Order
+//! matters: a message that breaks two rules must get the same verdict as in other implementations. Rules that
+//! no received message can break have no refusal: an absent message (4, 14), a registry that fails to answer
+//! (12; ours is in memory), data above the consensus limit (16, 29; the SSZ limit is lower), a failing hash
+//! (34; two rules of our own reuse that number).
 //!
 //! # Deviations
 //!
-//! * Rule 34: what no honest operator sends is not relayed, however valid. One operator could have every node pass on megabytes in every round.
-//! * Nor is a message whose value was left out on the way, or a second version of a step, whoever brings it: nodes that reject it would take us for its
-//!   author. Nobody is punished for either (node/decisions/0054).
+//! * Rule 34: a message that no honest operator sends is not relayed, even if valid. One operator could make
+//!   every node relay megabytes per round.
+//! * Nor is a message whose value was stripped in transit, or a second version of a step, from any peer:
+//!   nodes that reject it would blame us. Nobody is penalised for either (node/decisions/0054).
 //! * Fork: domain, role, topic, leader and limits follow the fork of the message's own slot
-//!   (`SIPs sips/network_topics_minhash.md`); the reference's branches use the wall clock. A message whose content does not
-//!   decode has no slot and is judged under the fork of its receive time until rule 30 or 58 refuses it.
-//! * A bundle of a committee role may name validators that are not of the committee, as in the reference; the SIP would
-//!   ignore it, but a registry that lags by a block would then silence its own committee.
-//! * An accepted message is remembered for two epochs and four slots; the reference forgets a forwarder's message id an epoch and two slots
-//!   after the last look at it. Only messages that are never late (registrations, exits) live so long.
-//! * Boole's partial signatures may be as large as its types allow; a branch of the reference kept the smaller limit.
+//!   (`SIPs sips/network_topics_minhash.md`); the Go node's branches use the wall clock. A message whose
+//!   content does not decode has no slot and is judged under the fork of its receive time until rule 30 or 58
+//!   refuses it.
+//! * Partial signatures of a committee role may name validators outside the committee, as in the Go node. The
+//!   SIP would ignore them, but a registry that lags by a block would then silence its own committee.
+//! * An accepted message is remembered for two epochs and four slots; the Go node forgets a forwarder's
+//!   message ID an epoch and two slots after its last access. Only messages that are never late
+//!   (registrations, exits) live so long.
+//! * Boole's partial signatures may be as large as its types allow; a branch of the Go node kept the smaller
+//!   limit.
 //!
 //! Source: `ssv message/validation`.
 

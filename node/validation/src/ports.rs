@@ -1,20 +1,20 @@
-//! What validation needs to know of the registry and of the beacon chain's duties. Read only, answered at once.
+//! Read-only, non-blocking views of the registry and of beacon chain duties, as validation needs them.
 
 use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot, ValidatorIndex};
 
-/// A committee as the registry has it.
+/// The registry's view of a committee.
 #[derive(Clone, Copy, Debug)]
 pub struct CommitteeView<'a> {
     /// Its operators, ascending.
     pub operators: &'a [OperatorId],
-    /// How many validators the registry has of it, whatever the beacon chain knows of them: what bounds its messages (rules 22, 55
-    /// and 72). Fewer would have honest peers rejected for what we do not know yet.
+    /// Number of its registered validators, even if unknown to the beacon chain. Limits its messages (rules
+    /// 22, 55 and 72); a lower count would penalise honest peers for our own lag.
     pub registered: usize,
-    /// Those of them whose index on the beacon chain we know.
+    /// The known beacon chain indices of its validators.
     pub validators: &'a [ValidatorIndex],
 }
 
-/// A validator as the registry and the beacon chain have it.
+/// A validator's registry entry and beacon chain state.
 #[derive(Clone, Copy, Debug)]
 pub struct ValidatorView<'a> {
     /// Its committee.
@@ -27,7 +27,7 @@ pub struct ValidatorView<'a> {
     pub standing: ValidatorStanding,
 }
 
-/// A validator's state on the beacon chain, as far as it matters here.
+/// A validator's beacon chain state, reduced to what validation needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValidatorStanding {
     /// The beacon node has not been asked yet, or does not know it.
@@ -37,35 +37,35 @@ pub enum ValidatorStanding {
         /// Its index.
         index: ValidatorIndex,
     },
-    /// In the queue, with a known activation epoch.
+    /// Queued, with a known activation epoch.
     PendingFrom {
         /// Its index.
         index: ValidatorIndex,
-        /// When it becomes active.
+        /// Its activation epoch.
         activation: Epoch,
     },
     /// Exited, slashed or waiting for its deposit.
     NotAttesting,
 }
 
-/// The registry, as it is after its last block.
+/// The registry as of its latest block.
 pub trait RegistryView {
     /// Whether the operator is registered and not removed, with a usable key.
     fn has_operator(&self, id: OperatorId) -> bool;
 
-    /// The committee of this id.
+    /// Looks up a committee.
     fn committee(&self, id: &CommitteeId) -> Option<CommitteeView<'_>>;
 
-    /// The validator of this key.
+    /// Looks up a validator.
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>>;
 }
 
-/// What is known about a duty.
+/// Whether a duty is assigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DutyKnowledge {
-    /// The validator has it.
+    /// The duty is assigned.
     Yes,
-    /// It does not.
+    /// Unassigned.
     No,
     /// The duties of that epoch have not been fetched yet.
     NotFetched,
@@ -76,13 +76,14 @@ pub trait DutyView {
     /// Whether the validator proposes at this slot.
     fn proposes(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge;
 
-    /// Whether the validator has a proposal at this slot to tell builders of, from Gloas on. What may be out of date counts as not fetched: what is
-    /// ignored now is not said again.
+    /// Whether the validator has a proposal at this slot to send builders preferences for (Gloas). Possibly
+    /// stale duties count as not fetched: an ignored message is not resent.
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
         self.proposes(slot, validator)
     }
 
-    /// Whether the validator votes on the payload of this slot, from Gloas on. Nobody knows unless somebody asks the beacon node.
+    /// Whether the validator attests to this slot's payload (Gloas). Known only if the duties are fetched
+    /// from the beacon node.
     fn attests_payload(&self, _: Slot, _: ValidatorIndex) -> DutyKnowledge {
         DutyKnowledge::NotFetched
     }
@@ -94,8 +95,8 @@ pub trait DutyView {
     fn exits(&self, slot: Slot, validator: &PublicKeyBytes) -> u64;
 }
 
-/// A view that knows of no duty: messages that need one are ignored, attestation and sync committee duties are not
-/// affected.
+/// A view that knows of no duty: messages that need one are ignored, attestation and sync committee duties
+/// are not affected.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoDuties;
 

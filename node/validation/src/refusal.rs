@@ -1,22 +1,23 @@
-//! The reasons to refuse a message; `verdict` has what follows from each.
+//! The reasons to refuse a message; `verdict` maps each to a verdict.
 //!
-//! Each refusal stands for one or more rules of the reference (ssv `message/validation`), numbered in their order; both SSV forks have the same
-//! rules in the same order, some with another content, and so have the slots of the beacon chain's fork Gloas. The texts are the reference's: they are the reasons in its metrics, which
-//! dashboards count by. `RULES.md` beside this crate is written from this table.
+//! Each refusal stands for one or more rules of the Go node (ssv `message/validation`), numbered in order.
+//! Both SSV forks, and slots of the beacon chain's Gloas fork, have the same rules in the same order, though
+//! some differ in content. The texts are the Go node's metric labels, which dashboards count by. This crate's
+//! `RULES.md` is generated from this table.
 
 /// A result whose error is a [`Refusal`], unless another is named.
 pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
 
-/// One rule, by the message that breaks it.
+/// A validation rule, and what breaks it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// Its number in the reference's order.
+    /// Its number in the Go node's order.
     pub number: u8,
     /// When a message breaks it. Figures are those of the main network.
     pub when: &'static str,
-    /// The same under Boole, where it differs from Alan.
+    /// Replaces `when` under Boole, if that differs.
     pub boole: Option<&'static str>,
-    /// The same at slots of Gloas, under either, where it differs from before.
+    /// Replaces `when` from Gloas on, in either SSV fork, if that differs.
     pub gloas: Option<&'static str>,
 }
 
@@ -42,7 +43,7 @@ macro_rules! refusals {
             /// Every refusal, in the order of the (first) rules.
             pub const ALL: &'static [Refusal] = &[$(Refusal::$name),+];
 
-            /// The rules it stands for.
+            /// This refusal's rules.
             #[must_use]
             pub const fn rules(self) -> &'static [Rule] {
                 match self {
@@ -110,10 +111,10 @@ refusals! {
     DecidedNotEnoughSigners, "not enough signers in decided message": 32 "several signers, but no quorum";
     PrepareOrCommitWithFullData, "prepare or commit with full data": 33 "full data on a prepare, or on a commit of one signer";
     Overweight, "message has more in it than any honest one":
-        34 "a round change that has prepared nothing has full data or justifications, or is too long to go into a proposal (51,852 bytes); or committee: more than 120 bytes of full data. The reference has no such rule"
+        34 "a round change that has prepared nothing has full data or justifications, or is too long to go into a proposal (51,852 bytes); or committee: more than 120 bytes of full data. The Go node has no such rule"
             boole "the same; aggregator committee: more than 80,000 bytes of full data and 560 for each validator and 128 more";
     MissingValue, "message lacks the value that it is about":
-        34 "a proposal, a decided message or a round change that has prepared something comes without full data. The reference lets it pass";
+        34 "a proposal, a decided message or a round change that has prepared something comes without full data. The Go node lets it pass";
     InvalidHash, "root doesn't match full data hash": 35 "the root is not the SHA-256 of the full data";
     UnknownQbftType, "unknown QBFT message type": 36 "the kind is none of 0 to 3";
     ZeroRound, "zero round": 37 "the round is 0";
@@ -201,7 +202,7 @@ refusals! {
 }
 
 impl Refusal {
-    /// The number of the (first) rule it stands for.
+    /// The number of this refusal's first rule.
     #[must_use]
     pub const fn rule(self) -> u8 {
         match self.rules() {

@@ -1,9 +1,9 @@
-//! What a refusal means for those who forwarded the message.
+//! Decides whether a refusal penalises the forwarding peers.
 //!
-//! **Deviation.** Nodes read the registry contract seconds apart, and hours apart when one was down. What a newer or older state of it explains is
-//! therefore nobody's fault, and is ignored where the reference rejects; node/decisions/0050 has the reasons. So is equivocation: the peer
-//! that forwards one of the versions cannot know of the other (node/decisions/0054). And so is what one release of the reference rejects and
-//! another relays (node/decisions/0149).
+//! **Deviation.** Nodes read the registry contract seconds apart, or hours apart after downtime. So a refusal
+//! that a newer or older registry explains is ignored where the Go node rejects (node/decisions/0050). So is
+//! equivocation: a peer that forwards one version cannot know of the other (node/decisions/0054). And so is a
+//! message that one release of the Go node rejects and another relays (node/decisions/0149).
 
 use types::RunnerRole;
 
@@ -21,19 +21,20 @@ pub enum Verdict {
 }
 
 impl Refusal {
-    /// The policy: whether the message is dropped in silence or at the cost of those who forwarded it. `role` is that of its message id; a message whose
-    /// id cannot be read breaks a rule that does not look at it.
+    /// Returns whether to ignore the message or to reject it, which penalises its forwarders. `role` comes
+    /// from the message ID; if that is unreadable, the broken rule does not depend on it.
     #[must_use]
     pub const fn verdict(self, role: RunnerRole) -> Verdict {
         if self.may_be_registry_lag(role) || self.is_equivocation() || self.depends_on_release(role) {
             Verdict::Ignore
         } else {
-            self.verdict_of_the_reference()
+            self.go_node_verdict()
         }
     }
 
-    /// Whether the message may be right by what the registry says one block earlier or later. The id of a committee is made of its operators, so they
-    /// never change; its validators do. A validator changes its committee, and with it the signers, their quorum and the leader.
+    /// Whether the message could be valid by the registry one block earlier or later. A committee's ID fixes
+    /// its operators, but not its validators. A validator can change committee, and with it the signers,
+    /// quorum and leader.
     pub(crate) const fn may_be_registry_lag(self, role: RunnerRole) -> bool {
         if role.is_committee_role() {
             matches!(self, Self::NoValidators | Self::TooManyPartialSignatures)
@@ -42,8 +43,8 @@ impl Refusal {
         }
     }
 
-    /// Whether an operator contradicts itself: gossip brings identical messages once, so a repeated step is a second version. A node that
-    /// got both from different peers forwards both in good faith.
+    /// Whether an operator contradicts itself: gossip drops identical messages, so a repeated step is a
+    /// second version. A node that got both from different peers forwards both in good faith.
     pub(crate) const fn is_equivocation(self) -> bool {
         matches!(
             self,
@@ -51,8 +52,8 @@ impl Refusal {
         )
     }
 
-    /// Whether some release of the reference relays the message. Later ones take Boole's size of partial signatures in every fork, and those that
-    /// know no Gloas take registrations at any slot.
+    /// Whether some release of the Go node relays the message. Later ones allow Boole's size of partial
+    /// signatures in every fork, and pre-Gloas ones accept registrations at any slot.
     const fn depends_on_release(self, role: RunnerRole) -> bool {
         matches!(
             (self, role),
@@ -60,8 +61,9 @@ impl Refusal {
         )
     }
 
-    /// The reference's policy. It has no rules about [`Self::Overweight`] and [`Self::MissingValue`], so its nodes relay that in good faith.
-    const fn verdict_of_the_reference(self) -> Verdict {
+    /// The Go node's verdict. It has no rules for [`Self::Overweight`] and [`Self::MissingValue`], so it
+    /// relays such messages in good faith.
+    const fn go_node_verdict(self) -> Verdict {
         match self {
             Self::DataTooBig
             | Self::UnknownOperator
@@ -138,10 +140,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_reference_ignores_exactly_these_rules() {
+    fn the_go_node_ignores_exactly_these_rules() {
         let ignored: Vec<u8> = Refusal::ALL
             .iter()
-            .filter(|refusal| refusal.verdict_of_the_reference() == Verdict::Ignore)
+            .filter(|refusal| refusal.go_node_verdict() == Verdict::Ignore)
             .map(|refusal| refusal.rule())
             .collect();
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Rules 19 to 28: is it about a duty of this network, by those who have it, in the right place?
+//! Rules 19 to 28: checks a message's domain, role, duty executor, signers and topic.
 
 use types::{CommitteeId, OperatorId, PublicKeyBytes, SubnetId, ValidatorIndex};
 
@@ -8,22 +8,22 @@ use crate::inbound::{Inbound, Topic};
 use crate::ports::{ValidatorStanding, ValidatorView};
 use crate::refusal::{Refusal, Result};
 
-/// Whose duty a message is about.
-pub(super) struct Address<'a> {
+/// Who performs a message's duty.
+pub(super) struct DutyAssignee<'a> {
     pub(super) committee: CommitteeId,
     /// Ascending.
     pub(super) operators: &'a [OperatorId],
     pub(super) executor: Executor<'a>,
 }
 
-/// The duty executor of the message id, resolved.
+/// The committee or validator in a message ID.
 #[derive(Clone, Copy)]
 pub(super) enum Executor<'a> {
     /// All validators of the committee.
     Committee {
-        /// How many the registry has.
+        /// Its number of validators.
         registered: usize,
-        /// Those whose index on the beacon chain we know.
+        /// Its validators' known beacon chain indices.
         known: &'a [ValidatorIndex],
     },
     /// One validator.
@@ -35,7 +35,7 @@ pub(super) fn resolve<'a>(
     context: &Context<'a>,
     inbound: &Inbound<'_>,
     envelope: &Envelope,
-) -> Result<Address<'a>> {
+) -> Result<DutyAssignee<'a>> {
     let message = &envelope.message;
     let id = message.ssv_message.msg_id;
     if context.rules.network.forks.domain(envelope.forks.ssv) != Some(id.domain()) {
@@ -44,46 +44,50 @@ pub(super) fn resolve<'a>(
     if !id.role().exists_in(envelope.forks) {
         return Err(Refusal::InvalidRole);
     }
-    let address = if id.role().is_committee_role() {
-        committee(context, id.committee_id())?
+    let assignee = if id.role().is_committee_role() {
+        resolve_committee(context, id.committee_id())?
     } else {
-        validator(context, inbound, id.validator_key())?
+        resolve_validator(context, inbound, id.validator_key())?
     };
-    if message.operator_ids.iter().any(|signer| address.operators.binary_search(signer).is_err()) {
+    if message.operator_ids.iter().any(|signer| assignee.operators.binary_search(signer).is_err()) {
         return Err(Refusal::SignerNotInCommittee);
     }
-    let subnet = SubnetId::of(envelope.forks.ssv, address.operators);
+    let subnet = SubnetId::of(envelope.forks.ssv, assignee.operators);
     if inbound.topic != (Topic { fork: envelope.forks.ssv, subnet }) {
         return Err(Refusal::IncorrectTopic);
     }
-    Ok(address)
+    Ok(assignee)
 }
 
-/// Rules 21 and 22. Liquidation and validator states are not looked at.
-fn committee<'a>(context: &Context<'a>, id: CommitteeId) -> Result<Address<'a>> {
+/// Rules 21 and 22. Liquidation and validator states are not checked.
+fn resolve_committee<'a>(context: &Context<'a>, id: CommitteeId) -> Result<DutyAssignee<'a>> {
     let view = context.registry.committee(&id).ok_or(Refusal::NonExistentCommittee)?;
     if view.registered == 0 {
         return Err(Refusal::NoValidators);
     }
     let executor = Executor::Committee { registered: view.registered, known: view.validators };
-    Ok(Address { committee: id, operators: view.operators, executor })
+    Ok(DutyAssignee { committee: id, operators: view.operators, executor })
 }
 
 /// Rules 23 to 26.
-fn validator<'a>(context: &Context<'a>, inbound: &Inbound<'_>, key: PublicKeyBytes) -> Result<Address<'a>> {
+fn resolve_validator<'a>(
+    context: &Context<'a>,
+    inbound: &Inbound<'_>,
+    key: PublicKeyBytes,
+) -> Result<DutyAssignee<'a>> {
     let view = context.registry.validator(&key).ok_or(Refusal::UnknownValidator)?;
     if view.liquidated {
         return Err(Refusal::ValidatorLiquidated);
     }
-    let index = attesting(context, inbound, &view)?;
-    Ok(Address {
+    let index = active_index(context, inbound, &view)?;
+    Ok(DutyAssignee {
         committee: view.committee,
         operators: view.operators,
         executor: Executor::Validator(key, index),
     })
 }
 
-fn attesting(
+fn active_index(
     context: &Context<'_>,
     inbound: &Inbound<'_>,
     view: &ValidatorView<'_>,

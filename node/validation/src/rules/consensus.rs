@@ -1,42 +1,46 @@
-//! Rules 30 to 55: one step of consensus.
+//! Rules 30 to 55, for QBFT messages.
 
 use types::message::full_data_root;
 use types::{QbftMessage, QbftMessageType, Round, Thresholds, leader};
 
-use super::Subject;
+use super::ResolvedMessage;
 use super::weight::is_overweight;
 use crate::refusal::{Refusal, Result};
-use crate::seen::{Before, Observation};
+use crate::seen::{EarlierMessages, Observation};
 
-/// Rules 31 to 45; rule 30 is the caller's.
-pub(super) fn examine(subject: &Subject<'_>, message: &QbftMessage) -> Result<Observation> {
-    signers_and_data(subject, message)?;
-    shape(subject, message)?;
-    justifications(message)?;
-    leads(subject, message)?;
+/// Rules 31 to 45; the caller checks 30.
+pub(super) fn examine(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<Observation> {
+    check_signers_and_data(subject, message)?;
+    check_header(subject, message)?;
+    check_justifications(message)?;
+    check_leader(subject, message)?;
     Ok(Observation::of_consensus(subject.message, message))
 }
 
 /// Rules 46 to 55.
-pub(super) fn judge(subject: &Subject<'_>, message: &QbftMessage, before: &Before<'_>) -> Result<()> {
-    before.step_is_new()?;
+pub(super) fn judge(
+    subject: &ResolvedMessage<'_>,
+    message: &QbftMessage,
+    before: &EarlierMessages<'_>,
+) -> Result<()> {
+    before.check_step_is_new()?;
     round_is_plausible(subject, message)?;
-    before.slot_is_not_behind()?;
+    before.check_slot_order()?;
     subject.duty_exists(message.height, None)?;
     subject.arrived_in_time(message.height)?;
-    before.duty_is_within_limit()?;
-    before.is_first_version()
+    before.check_duty_limit()?;
+    before.check_first_version()
 }
 
-/// Rules 31 to 35: how many signed what, and what data goes with it.
-fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
+/// Rules 31 to 35: checks the number of signers and the full data.
+fn check_signers_and_data(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<()> {
     let signers = subject.message.operator_ids.len();
     let full_data = &subject.message.full_data;
     if signers > 1 {
         if message.msg_type != QbftMessageType::Commit {
             return Err(Refusal::NonDecidedWithMultipleSigners);
         }
-        if !Thresholds::of_size(subject.address.operators.len()).has_quorum(signers) {
+        if !Thresholds::of_size(subject.assignee.operators.len()).has_quorum(signers) {
             return Err(Refusal::DecidedNotEnoughSigners);
         }
     }
@@ -60,8 +64,8 @@ fn signers_and_data(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> 
     Ok(())
 }
 
-/// Whether a message is of no use without its value. No signature covers the value, so anybody on the way can leave it out, and the real message would
-/// be the second one.
+/// Whether a message is useless without its full data. That is unsigned, so a relaying peer could strip it,
+/// and the real message would then count as a duplicate.
 fn needs_full_data(message: &QbftMessage, signers: usize) -> bool {
     match message.msg_type {
         QbftMessageType::Proposal => true,
@@ -72,7 +76,7 @@ fn needs_full_data(message: &QbftMessage, signers: usize) -> bool {
 }
 
 /// Rules 36 to 40.
-fn shape(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
+fn check_header(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<()> {
     if let QbftMessageType::Other(_) = message.msg_type {
         return Err(Refusal::UnknownQbftType);
     }
@@ -90,7 +94,7 @@ fn shape(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
 }
 
 /// Rules 41 to 44. Justifications are decoded, not verified.
-fn justifications(message: &QbftMessage) -> Result<()> {
+fn check_justifications(message: &QbftMessage) -> Result<()> {
     let (proposal, round_change) = (QbftMessageType::Proposal, QbftMessageType::RoundChange);
     let prepares = message.prepare_justifications().map_err(|_| Refusal::MalformedPrepareJustifications)?;
     if !prepares.is_empty() && message.msg_type != proposal {
@@ -105,20 +109,20 @@ fn justifications(message: &QbftMessage) -> Result<()> {
 }
 
 /// Rule 45.
-fn leads(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
+fn check_leader(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<()> {
     if message.msg_type != QbftMessageType::Proposal {
         return Ok(());
     }
-    let expected = leader(subject.forks.ssv, subject.address.operators, message.height, message.round);
+    let expected = leader(subject.forks.ssv, subject.assignee.operators, message.height, message.round);
     if subject.message.operator_ids.first().copied() != expected {
         return Err(Refusal::SignerNotLeader);
     }
     Ok(())
 }
 
-/// Rule 50: a single operator cannot be far ahead of the clock. A decided message may be of any round, and so may one of the two that a
-/// proposer has.
-fn round_is_plausible(subject: &Subject<'_>, message: &QbftMessage) -> Result<()> {
+/// Rule 50: a single signer's round must not be far ahead of the clock. Decided messages, and the two rounds
+/// of a block proposal, are exempt.
+fn round_is_plausible(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<()> {
     if subject.message.operator_ids.len() > 1 {
         return Ok(());
     }

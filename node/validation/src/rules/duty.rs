@@ -1,17 +1,17 @@
-//! Rules 52 and 67, and the limit of rules 55 and 71: is there such a duty, and how often?
+//! Checks that a duty exists (rules 52, 67), and limits duties per epoch (rules 55, 71).
 
 use types::{PartialSignatureType, RunnerRole, Slot, ValidatorIndex};
 
-use super::Subject;
+use super::ResolvedMessage;
 use super::address::Executor;
 use crate::ports::DutyKnowledge;
 use crate::refusal::{Refusal, Result};
 use crate::seen::{Observation, Update};
 
-impl Subject<'_> {
-    /// Rules 52 and 67. `partial` is the kind of a bundle of partial signatures.
+impl ResolvedMessage<'_> {
+    /// Rules 52 and 67. `partial` is set for a partial signature message.
     pub(super) fn duty_exists(&self, slot: Slot, partial: Option<PartialSignatureType>) -> Result<()> {
-        let Executor::Validator(_, index) = self.address.executor else {
+        let Executor::Validator(_, index) = self.assignee.executor else {
             return Ok(());
         };
         let duties = self.context.duties;
@@ -38,7 +38,7 @@ impl Subject<'_> {
         if exists { Ok(()) } else { Err(Refusal::NoDuty) }
     }
 
-    /// The first slot of an epoch, while that epoch's duties may still be on their way.
+    /// Whether `slot` starts an epoch and is not over: its duties may be unfetched.
     fn epoch_begins_now(&self, slot: Slot) -> bool {
         let rules = self.context.rules;
         let first = rules.network.first_slot(rules.network.epoch_of(slot));
@@ -46,11 +46,11 @@ impl Subject<'_> {
         slot == first && now <= slot
     }
 
-    /// What this message will have shown, with the limit on its signers' duties.
+    /// Builds this message's seen-state update, with its signers' duty limit.
     pub(super) fn update(&self, slot: Slot, observation: Observation) -> Update {
         let epoch = self.context.rules.network.epoch_of(slot);
         let signers = self.message.operator_ids.as_slice();
-        let mask = self.address.operators.iter().zip(0_u16..).fold(0_u16, |mask, (operator, place)| {
+        let mask = self.assignee.operators.iter().zip(0_u16..).fold(0_u16, |mask, (operator, place)| {
             let bit = 1_u16.checked_shl(u32::from(place)).unwrap_or(0);
             if signers.contains(operator) { mask | bit } else { mask }
         });
@@ -67,9 +67,9 @@ impl Subject<'_> {
         }
     }
 
-    /// Duties of one signer in the epoch of `slot`; `None` for any number.
+    /// Max duties per signer in `slot`'s epoch; `None` if unlimited.
     fn duty_limit(&self, slot: Slot) -> Option<u64> {
-        match self.address.executor {
+        match self.assignee.executor {
             Executor::Committee { registered, known } => {
                 Some(self.committee_duty_limit(slot, registered, known))
             }
@@ -77,7 +77,7 @@ impl Subject<'_> {
                 RunnerRole::Aggregator | RunnerRole::ValidatorRegistration | RunnerRole::PayloadAttester => {
                     Some(2)
                 }
-                // It may propose in every slot, if not for long.
+                // A validator could propose in every slot.
                 RunnerRole::ProposerPreferences => Some(self.context.rules.network.slots_per_epoch()),
                 RunnerRole::VoluntaryExit => Some(self.context.duties.exits(slot, &key)),
                 RunnerRole::Committee
@@ -89,8 +89,8 @@ impl Subject<'_> {
         }
     }
 
-    /// Each validator attests once an epoch and may do so again after a reorganisation; one in the sync committee has a duty in
-    /// every slot.
+    /// Max duties per epoch: each validator attests once, or twice after a reorg; a sync committee member has
+    /// a duty in every slot.
     fn committee_duty_limit(&self, slot: Slot, registered: usize, known: &[ValidatorIndex]) -> u64 {
         let network = &self.context.rules.network;
         let slots = network.slots_per_epoch();
@@ -101,8 +101,8 @@ impl Subject<'_> {
     }
 }
 
-/// Whether a signer's later duties may come before earlier ones: a committee works on many slots at a time, and preferences are
-/// sent for all proposals of two epochs.
+/// Whether a signer's messages may arrive out of slot order: a committee works on many slots at once, and
+/// preferences are sent for all proposals of two epochs.
 const fn slots_may_overlap(role: RunnerRole) -> bool {
     role.is_committee_role() || matches!(role, RunnerRole::ProposerPreferences)
 }

@@ -1,4 +1,4 @@
-//! Rules 1 to 18: is it a message at all, and is it signed by someone?
+//! Rules 1 to 18: decodes a message and checks its signer list.
 
 use types::rules::{GossipLimits, SlotForks};
 use types::{
@@ -13,7 +13,7 @@ use crate::refusal::{Refusal, Result};
 
 /// Bytes of an RSA-2048 signature.
 const SIGNATURE_LEN: usize = RsaSignature::LIMIT;
-/// The message type that is internal to the reference's nodes; it is never sent.
+/// The Go node's internal event message type; it is never sent.
 const EVENT: u64 = 200;
 
 /// A decoded message and the fork it belongs to.
@@ -21,16 +21,16 @@ pub(super) struct Envelope {
     pub(super) message: SignedSsvMessage,
     /// `None` when the data does not decode; a later rule refuses it.
     pub(super) content: Option<Content>,
-    /// Of its slot.
+    /// At its slot.
     pub(super) forks: SlotForks,
 }
 
 /// Rules 1 to 18.
 pub(super) fn open(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope> {
     let envelope = decode(context, inbound)?;
-    signatures(&envelope.message)?;
-    signers(context, &envelope.message.operator_ids)?;
-    kind(&envelope.message)?;
+    check_signature_list(&envelope.message)?;
+    check_signers(context, &envelope.message.operator_ids)?;
+    check_message_type(&envelope.message)?;
     Ok(envelope)
 }
 
@@ -50,7 +50,7 @@ fn decode(context: &Context<'_>, inbound: &Inbound<'_>) -> Result<Envelope> {
     Ok(Envelope { message, content, forks })
 }
 
-/// Reads ahead to the content, because the fork follows from the slot inside it.
+/// Decodes the content early, because its slot determines the fork.
 fn content_of(message: &SignedSsvMessage) -> Option<Content> {
     let data = &message.ssv_message.data;
     match message.ssv_message.msg_type {
@@ -63,7 +63,7 @@ fn content_of(message: &SignedSsvMessage) -> Option<Content> {
 }
 
 /// Rules 5 to 9.
-fn signatures(message: &SignedSsvMessage) -> Result<()> {
+fn check_signature_list(message: &SignedSsvMessage) -> Result<()> {
     if message.operator_ids.is_empty() {
         return Err(Refusal::NoSigners);
     }
@@ -82,8 +82,8 @@ fn signatures(message: &SignedSsvMessage) -> Result<()> {
     Ok(())
 }
 
-/// Rules 10 to 13, signer by signer: the first one that offends decides.
-fn signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<()> {
+/// Rules 10 to 13, signer by signer: fails at the first invalid signer.
+fn check_signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<()> {
     let mut previous = None;
     for id in ids {
         if *id == OperatorId(0) {
@@ -100,7 +100,7 @@ fn signers(context: &Context<'_>, ids: &[OperatorId]) -> Result<()> {
 }
 
 /// Rules 15 to 18.
-fn kind(message: &SignedSsvMessage) -> Result<()> {
+fn check_message_type(message: &SignedSsvMessage) -> Result<()> {
     if message.ssv_message.data.is_empty() {
         return Err(Refusal::EmptyData);
     }

@@ -10,7 +10,7 @@ mod weight;
 use types::rules::{RoleRules, SlotForks};
 use types::{BeaconFork, ChainRules, MessageId, MsgType, RunnerRole, SignedSsvMessage, Slot};
 
-use self::address::Address;
+use self::address::DutyAssignee;
 use self::envelope::Envelope;
 use crate::candidate::{Candidate, Content};
 use crate::inbound::Inbound;
@@ -30,20 +30,20 @@ pub struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// Decodes one message and looks at everything that does not depend on what came before. Decoding and hashing of large
-    /// messages happens here, so that [`Examined::judge`] is short: a lock on the memory is needed there alone.
+    /// Decodes a message and applies the stateless rules. Large messages are decoded and hashed here, so that
+    /// [`Examined::judge`], the only step that needs a lock on the seen state, is short.
     ///
     /// # Errors
     /// The first rule that it breaks.
     pub fn examine(&self, inbound: &Inbound<'a>) -> Result<Examined<'a>> {
         let envelope = envelope::open(self, inbound)?;
-        let address = address::resolve(self, inbound, &envelope)?;
-        let subject = Subject {
+        let assignee = address::resolve(self, inbound, &envelope)?;
+        let subject = ResolvedMessage {
             context: self,
             inbound,
             message: &envelope.message,
             forks: envelope.forks,
-            address: &address,
+            assignee: &assignee,
         };
         let Some(content) = envelope.content else {
             return Err(subject.undecodable());
@@ -54,10 +54,10 @@ impl<'a> Context<'a> {
         };
         let update = subject.update(content.slot(), observation);
         let Envelope { message, forks, .. } = envelope;
-        Ok(Examined { context: *self, inbound: *inbound, message, content, forks, address, update, count })
+        Ok(Examined { context: *self, inbound: *inbound, message, content, forks, assignee, update, count })
     }
 
-    /// Judges one message by every rule but its RSA signatures.
+    /// Applies every rule except RSA signature verification.
     ///
     /// # Errors
     /// The first rule that it breaks.
@@ -66,7 +66,7 @@ impl<'a> Context<'a> {
     }
 }
 
-/// A message that broke none of the rules that need no memory.
+/// A message that passed all the stateless rules.
 #[must_use = "the rules on repetition, order and time have not been looked at yet"]
 pub struct Examined<'a> {
     context: Context<'a>,
@@ -74,25 +74,25 @@ pub struct Examined<'a> {
     message: SignedSsvMessage,
     content: Content,
     forks: SlotForks,
-    address: Address<'a>,
+    assignee: DutyAssignee<'a>,
     update: Update,
-    /// Rules 72 to 75, which come last.
+    /// Result of the last rules, 72-75.
     count: Result<()>,
 }
 
 impl Examined<'_> {
-    /// The remaining rules in their order: those on what came before, and the cheap ones that stand between and after them. A
-    /// duplicate is answered here, before any signature is looked at.
+    /// Applies the remaining rules in order: those on the seen state, and the cheap ones between and after
+    /// them. A duplicate is refused here, before any signature is verified.
     ///
     /// # Errors
     /// The first rule that it breaks.
     pub fn judge(self, seen: &SeenState) -> Result<Candidate> {
-        let subject = Subject {
+        let subject = ResolvedMessage {
             context: &self.context,
             inbound: &self.inbound,
             message: &self.message,
             forks: self.forks,
-            address: &self.address,
+            assignee: &self.assignee,
         };
         let before = seen.before(&self.update);
         match &self.content {
@@ -102,21 +102,21 @@ impl Examined<'_> {
                 self.count?;
             }
         }
-        let Self { message, content, forks, address, update, .. } = self;
-        Ok(Candidate { message, content, fork: forks.ssv, committee: address.committee, update })
+        let Self { message, content, forks, assignee, update, .. } = self;
+        Ok(Candidate { message, content, fork: forks.ssv, committee: assignee.committee, update })
     }
 }
 
-/// A message whose signers, address and topic are in order.
-struct Subject<'a> {
+/// A message whose signers, executor and topic are valid.
+struct ResolvedMessage<'a> {
     context: &'a Context<'a>,
     inbound: &'a Inbound<'a>,
     message: &'a SignedSsvMessage,
     forks: SlotForks,
-    address: &'a Address<'a>,
+    assignee: &'a DutyAssignee<'a>,
 }
 
-impl Subject<'_> {
+impl ResolvedMessage<'_> {
     fn message_id(&self) -> MessageId {
         self.message.ssv_message.msg_id
     }
@@ -125,19 +125,20 @@ impl Subject<'_> {
         self.message_id().role()
     }
 
-    /// Rules 57, 30 and 58: what is wrong with data that does not decode.
+    /// Rules 57, 30 and 58: the refusal for data that does not decode.
     fn undecodable(&self) -> Refusal {
         let too_big = self.message.ssv_message.msg_type == MsgType::PartialSignature
-            && partial::data_fits(self).is_err();
+            && partial::check_data_size(self).is_err();
         if too_big { Refusal::PartialSignaturesTooBig } else { Refusal::UndecodableData }
     }
 
-    /// Of the role at the slot; rule 20 refuses a role that has none.
+    /// The role's rules at the slot; rule 20 ensures that they exist.
     fn role_rules(&self) -> Result<RoleRules> {
         self.context.rules.network.role_rules(self.forks, self.role()).ok_or(Refusal::InvalidRole)
     }
 
-    /// Preferences took the place of registrations: from an epoch after the fork on, nobody has a use for one, whatever its slot.
+    /// Whether this is a validator registration received after the first Gloas epoch. Proposer preferences
+    /// have replaced those.
     fn is_obsolete_registration(&self) -> bool {
         let rules = self.context.rules;
         let (now, gloas) =
@@ -146,7 +147,7 @@ impl Subject<'_> {
             && now.zip(gloas).is_some_and(|(now, gloas)| now > gloas)
     }
 
-    /// Rules 53 and 54, 69 and 70: the message arrived while it is of use.
+    /// Rules 53, 54, 69 and 70: the message is neither early nor late.
     fn arrived_in_time(&self, slot: Slot) -> Result<()> {
         let window = self.context.rules.window(slot, &self.role_rules()?);
         if self.inbound.received_at_millis < window.earliest {

@@ -3,32 +3,33 @@
 use types::rules::{GossipLimits, SlotForks};
 use types::{PartialSignatureMessages, PartialSignatureType, RunnerRole, SsvFork};
 
-use super::Subject;
+use super::ResolvedMessage;
 use super::address::Executor;
 use crate::refusal::{Refusal, Result};
-use crate::seen::{Before, BuilderMessage, Observation, Phase};
+use crate::seen::{BuilderMessage, EarlierMessages, Observation, Phase};
 
-/// Rules 57 and 59 to 65 (from Gloas on 75 too, for one validator), and what rules 72 to 75 will say; rule 58 is the caller's.
+/// Applies rules 57 and 59 to 65 (from Gloas on also 75, for one validator), and precomputes 72 to 75. The
+/// caller checks 58.
 pub(super) fn examine(
-    subject: &Subject<'_>,
+    subject: &ResolvedMessage<'_>,
     bundle: &PartialSignatureMessages,
 ) -> Result<(Observation, Result<()>)> {
-    data_fits(subject)?;
-    kind(subject, bundle)?;
+    check_data_size(subject)?;
+    check_signer_and_type(subject, bundle)?;
     if bundle.messages.is_empty() {
         return Err(Refusal::NoPartialSignatures);
     }
-    let count = count(subject, bundle);
+    let count = check_counts(subject, bundle);
     if subject.forks.beacon.is_gloas() && !subject.role().is_committee_role() {
         count?;
-        is_of_one_validator(bundle)?;
+        check_single_validator(bundle)?;
     }
-    entries(subject, bundle)?;
+    check_entries(subject, bundle)?;
     Ok((observation(bundle), count))
 }
 
-/// From Gloas on, one validator's bundle is looked at as a whole before its validator is.
-fn is_of_one_validator(bundle: &PartialSignatureMessages) -> Result<()> {
+/// Checks that all entries name one validator. From Gloas on, this precedes rule 65.
+fn check_single_validator(bundle: &PartialSignatureMessages) -> Result<()> {
     let mut indices = bundle.messages.iter().map(|entry| entry.validator_index);
     let first = indices.next();
     if indices.any(|index| Some(index) != first) {
@@ -39,20 +40,20 @@ fn is_of_one_validator(bundle: &PartialSignatureMessages) -> Result<()> {
 
 /// Rules 66 to 71.
 pub(super) fn judge(
-    subject: &Subject<'_>,
+    subject: &ResolvedMessage<'_>,
     bundle: &PartialSignatureMessages,
-    before: &Before<'_>,
+    before: &EarlierMessages<'_>,
 ) -> Result<()> {
-    before.slot_is_not_behind()?;
+    before.check_slot_order()?;
     subject.duty_exists(bundle.slot, Some(bundle.msg_type))?;
-    before.step_is_new()?;
+    before.check_step_is_new()?;
     subject.arrived_in_time(bundle.slot)?;
-    before.duty_is_within_limit()?;
-    before.is_first_version()
+    before.check_duty_limit()?;
+    before.check_first_version()
 }
 
 /// Rule 57.
-pub(super) fn data_fits(subject: &Subject<'_>) -> Result<()> {
+pub(super) fn check_data_size(subject: &ResolvedMessage<'_>) -> Result<()> {
     let limit = GossipLimits::of(subject.forks).max_partial_signatures_len;
     if subject.message.ssv_message.data.len() > limit {
         return Err(Refusal::PartialSignaturesTooBig);
@@ -61,7 +62,7 @@ pub(super) fn data_fits(subject: &Subject<'_>) -> Result<()> {
 }
 
 /// Rules 59 to 62.
-fn kind(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
+fn check_signer_and_type(subject: &ResolvedMessage<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     if subject.message.operator_ids.len() != 1 {
         return Err(Refusal::PartialSignatureOneSigner);
     }
@@ -94,7 +95,7 @@ const fn exists_in(kind: PartialSignatureType, forks: SlotForks) -> bool {
     }
 }
 
-/// Everything but the last phase counts as before consensus, as in the reference.
+/// Classifies the message. As in the Go node, other types count as pre-consensus.
 fn observation(bundle: &PartialSignatureMessages) -> Observation {
     let builder_roots = |kind| {
         let roots = bundle.messages.iter().map(|entry| entry.signing_root).collect();
@@ -116,13 +117,13 @@ fn observation(bundle: &PartialSignatureMessages) -> Observation {
 }
 
 /// Rules 64 and 65, entry by entry.
-fn entries(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
+fn check_entries(subject: &ResolvedMessage<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     let signer = subject.message.operator_ids.first().copied();
     for entry in &bundle.messages {
         if Some(entry.signer) != signer {
             return Err(Refusal::InconsistentSigners);
         }
-        match subject.address.executor {
+        match subject.assignee.executor {
             Executor::Validator(_, index) if entry.validator_index != index => {
                 return Err(Refusal::ValidatorIndexMismatch);
             }
@@ -132,7 +133,7 @@ fn entries(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<(
     Ok(())
 }
 
-/// How many entries a bundle may have, and how many of one validator.
+/// Max partial signatures per message, and per validator in it.
 struct CountLimits {
     entries: usize,
     per_validator: usize,
@@ -140,7 +141,7 @@ struct CountLimits {
 }
 
 /// Rules 72 to 75.
-fn count(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
+fn check_counts(subject: &ResolvedMessage<'_>, bundle: &PartialSignatureMessages) -> Result<()> {
     let limits = count_limits(subject, bundle.msg_type);
     if bundle.messages.len() > limits.entries {
         return Err(Refusal::TooManyPartialSignatures);
@@ -156,8 +157,8 @@ fn count(subject: &Subject<'_>, bundle: &PartialSignatureMessages) -> Result<()>
     Ok(())
 }
 
-fn count_limits(subject: &Subject<'_>, kind: PartialSignatureType) -> CountLimits {
-    let validators = match subject.address.executor {
+fn count_limits(subject: &ResolvedMessage<'_>, kind: PartialSignatureType) -> CountLimits {
+    let validators = match subject.assignee.executor {
         Executor::Committee { registered, .. } => registered,
         Executor::Validator(..) => 1,
     };
@@ -170,7 +171,7 @@ fn count_limits(subject: &Subject<'_>, kind: PartialSignatureType) -> CountLimit
         above_per_validator: Refusal::TooManyPartialSignatures,
     };
     match subject.role() {
-        // One attestation each, and one sync committee message for those that are in it.
+        // One attestation per validator, and one message per sync committee member.
         RunnerRole::Committee => CountLimits {
             entries: validators.saturating_mul(2).min(validators.saturating_add(sync_committee)),
             per_validator: 2,

@@ -1,24 +1,24 @@
-//! Rule 34, our own: more in a message than any honest operator sends.
+//! Rule 34, our own: refuses messages larger than any honest operator's.
 //!
-//! The reference relays full data and justifications of any kind, up to their limits of megabytes, so one operator can have every node pass them on and every
-//! committee hold them, in each round of each slot.
+//! The Go node relays any full data and justifications, up to their limits of megabytes, so one operator can
+//! make every node relay them and every committee store them, in each round of each slot.
 
 use types::{GloasBeaconVote, QbftMessage, QbftMessageType, Round, RunnerRole};
 
-use super::Subject;
+use super::ResolvedMessage;
 use super::address::Executor;
 
-/// A committee's vote with its payload status, as it is since Gloas.
+/// Size of a beacon vote with its payload status, as of Gloas.
 const VOTE_LEN: usize = GloasBeaconVote::SSZ_LEN;
-/// 64 aggregates of a beacon committee each, 4 contributions, and what stands around them.
+/// Bytes for 64 committees' aggregates, 4 sync contributions, and their encoding.
 const AGGREGATES_LEN: usize = 80_000;
-/// A validator aggregates once, and contributes in each of four subnets at most.
+/// Bytes per validator: one aggregation, and up to four sync contributions.
 const AGGREGATOR_LEN: usize = 5 * 112;
-/// Validators that the committee may have been given a moment ago.
+/// Allowance for a committee's newly registered validators.
 const NEW_VALIDATORS: usize = 128;
 
-/// Whether a message is heavier than it needs to be.
-pub(super) fn is_overweight(subject: &Subject<'_>, message: &QbftMessage) -> bool {
+/// Whether a message is larger than any honest one.
+pub(super) fn is_overweight(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> bool {
     let full_data = subject.message.full_data.len();
     if longest_value(subject).is_some_and(|longest| full_data > longest) {
         return true;
@@ -30,9 +30,9 @@ pub(super) fn is_overweight(subject: &Subject<'_>, message: &QbftMessage) -> boo
             || (!has_prepared && brings_something))
 }
 
-/// The longest value that a committee can have to agree on. One validator's duty is too rare to matter.
-fn longest_value(subject: &Subject<'_>) -> Option<usize> {
-    match (subject.role(), subject.address.executor) {
+/// Max bytes of a committee's consensus value. Single-validator duties are too rare to limit.
+fn longest_value(subject: &ResolvedMessage<'_>) -> Option<usize> {
+    match (subject.role(), subject.assignee.executor) {
         (RunnerRole::Committee, _) => Some(VOTE_LEN),
         (RunnerRole::AggregatorCommittee, Executor::Committee { registered, .. }) => {
             let validators = registered.saturating_add(NEW_VALIDATORS);

@@ -1,15 +1,18 @@
-//! The messages seen so far: one short [note](note) for each that was accepted, under its message id.
+//! The seen state: one short [note](note) per accepted message, grouped by message ID.
 //!
-//! The reference's rules look at what the same peer forwarded. One more looks at all forwarders: of two versions of a message the one that came
-//! first counts, and the other is not passed on. Peers that reject a second version would take us for its author.
+//! The Go node's rules compare messages from the same peer. One more rule covers all peers: of two versions
+//! of a message, the first counts and the other is not relayed, because peers that reject a second version
+//! would blame us.
 //!
-//! Message ids, forwarders and roots are kept as fingerprints, under a key that never leaves the process. Nobody can aim for a collision, and one
-//! by chance has a message ignored or a repetition passed on: no rule on what was seen punishes anyone.
+//! Message IDs, forwarders and roots are stored as fingerprints (hashes) under a key that never leaves the
+//! process. Nobody can force a collision, and a chance one only ignores a message or relays a duplicate: no
+//! seen-state rule penalises a peer.
 //!
-//! **Bounds.** A note is kept for two epochs and four slots: a message counts against the duties of its epoch, whose last slot is spoken of for
-//! an epoch more, and preferences are sent as far ahead. The oldest notes go sooner while there are [`SeenState::MAX_SLOT_STATES`], and those of the
-//! lowest slots while a message id has [`MAX_OF_AN_ID`]. When the clock is set back, notes about slots that are now to come are dropped. What is
-//! forgotten makes the rules lenient.
+//! **Bounds.** A note is kept for two epochs and four slots: a message counts against its epoch's duties,
+//! whose messages arrive for one more epoch, and preferences are sent as far ahead. The oldest notes are
+//! evicted early at [`SeenState::MAX_SLOT_STATES`], and those of the lowest slots when a message ID has
+//! [`MAX_NOTES_PER_ID`]. When the clock is set back, notes on slots now in the future are dropped. Eviction
+//! only makes the rules more lenient.
 
 mod before;
 mod note;
@@ -21,62 +24,64 @@ use std::hash::{BuildHasher, RandomState};
 
 use types::Slot;
 
-pub(crate) use self::before::Before;
-use self::note::{Note, short};
+pub(crate) use self::before::EarlierMessages;
+use self::note::{Note, saturate_u32};
 pub use self::update::Update;
 pub(crate) use self::update::{BuilderMessage, Observation, Phase};
 use crate::refusal::Result;
 
-/// Notes of one message id: four times what a committee of thirteen says. They are searched and moved under the caller's lock.
-const MAX_OF_AN_ID: usize = 1 << 14;
-/// Message ids of which one commit forgets what has expired. It adds one at most, so forgetting keeps up, and never takes long.
-const FORGOTTEN_AT_ONCE: usize = 4;
+/// Max notes per message ID: four times what a committee of 13 sends. They are searched and moved under the
+/// caller's lock.
+const MAX_NOTES_PER_ID: usize = 1 << 14;
+/// Message IDs whose expired notes one commit prunes. A commit adds at most one ID, so pruning keeps up and
+/// never takes long.
+const PRUNED_PER_COMMIT: usize = 4;
 
-/// The memory behind the rules on repetition, order and number. Owned by the caller, changed only by
-/// [`SeenState::commit`].
+/// Accepted messages, for the rules on repeats, order and count. The caller owns it; only
+/// [`SeenState::commit`] changes it.
 #[derive(Debug)]
 pub struct SeenState {
     slots_per_epoch: u64,
     max_notes: usize,
-    /// The key of all fingerprints.
+    /// Hash key for fingerprints.
     key: RandomState,
-    /// By the fingerprint of the message id.
+    /// Keyed by the message ID's hash.
     histories: HashMap<u64, History>,
     notes: usize,
-    /// The message ids that got notes in each slot of the wall clock, the oldest first: the order of forgetting.
+    /// The message IDs that got notes in each wall-clock slot, oldest first: the order of eviction.
     noted: VecDeque<(u32, VecDeque<u64>)>,
 }
 
-/// What was accepted under one message id.
+/// The notes of one message ID.
 #[derive(Debug, Default)]
 struct History {
-    /// By their slots, and within one in the order of their coming. Never empty.
+    /// Sorted by slot, then by arrival. Never empty.
     notes: Vec<Note>,
-    /// The last slot for which it stands in [`SeenState::noted`].
+    /// The last slot that lists this ID in [`SeenState::noted`].
     listed_at: Option<u32>,
 }
 
 impl History {
-    /// Room for so many more is taken at a time: most message ids have a few notes from each of four signers.
-    const fn spare(&self) -> usize {
+    /// Capacity to add at a time. Small, since most message IDs have a few notes from each of four signers.
+    const fn spare_capacity(&self) -> usize {
         (self.notes.len() / 8).saturating_add(4)
     }
 
     fn add(&mut self, note: Note) {
-        if self.notes.len() >= MAX_OF_AN_ID {
-            self.notes.drain(..MAX_OF_AN_ID / 8);
+        if self.notes.len() >= MAX_NOTES_PER_ID {
+            self.notes.drain(..MAX_NOTES_PER_ID / 8);
         }
         if self.notes.len() == self.notes.capacity() {
-            self.notes.reserve_exact(self.spare());
+            self.notes.reserve_exact(self.spare_capacity());
         }
         self.notes.insert(self.notes.partition_point(|other| other.slot <= note.slot), note);
     }
 
-    /// Returns how many went.
+    /// Returns removal count.
     fn retain(&mut self, is_kept: impl FnMut(&mut Note) -> bool) -> usize {
         let before = self.notes.len();
         self.notes.retain_mut(is_kept);
-        if self.notes.capacity() > self.notes.len().saturating_add(self.spare()) {
+        if self.notes.capacity() > self.notes.len().saturating_add(self.spare_capacity()) {
             self.notes.shrink_to_fit();
         }
         before.saturating_sub(self.notes.len())
@@ -84,16 +89,17 @@ impl History {
 }
 
 impl SeenState {
-    /// Messages remembered at most, some 40 bytes each: half as many again as a node on every subnet of the main network accepts in the slots that are kept.
+    /// Max messages remembered, about 40 bytes each: 1.5 times what a node on every mainnet subnet accepts
+    /// during the slots that are kept.
     pub const MAX_SLOT_STATES: usize = 3 << 20;
 
-    /// An empty memory for a network with this many slots in an epoch.
+    /// Creates an empty seen state with the default size limit.
     #[must_use]
     pub fn new(slots_per_epoch: u64) -> Self {
         Self::bounded(slots_per_epoch, Self::MAX_SLOT_STATES)
     }
 
-    /// As [`Self::new`], with a bound of its own.
+    /// Like [`Self::new`], with a custom limit.
     #[must_use]
     pub fn bounded(slots_per_epoch: u64, max_slot_states: usize) -> Self {
         Self {
@@ -106,7 +112,7 @@ impl SeenState {
         }
     }
 
-    /// Message ids in memory.
+    /// Number of message IDs.
     #[must_use]
     pub fn len(&self) -> usize {
         self.histories.len()
@@ -118,34 +124,34 @@ impl SeenState {
         self.histories.is_empty()
     }
 
-    /// Messages in memory.
+    /// Number of messages.
     #[must_use]
     pub const fn slot_states(&self) -> usize {
         self.notes
     }
 
-    /// What was seen before a message.
-    pub(crate) fn before<'a>(&'a self, update: &'a Update) -> Before<'a> {
+    /// Looks up the earlier messages.
+    pub(crate) fn before<'a>(&'a self, update: &'a Update) -> EarlierMessages<'a> {
         self.before_in(self.key.hash_one(update.id), update)
     }
 
-    fn before_in<'a>(&'a self, id: u64, update: &'a Update) -> Before<'a> {
+    fn before_in<'a>(&'a self, id: u64, update: &'a Update) -> EarlierMessages<'a> {
         let notes = self.histories.get(&id).map_or(&[][..], |history| &history.notes);
-        Before::new(notes, update, &self.key, self.slots_per_epoch)
+        EarlierMessages::new(notes, update, &self.key, self.slots_per_epoch)
     }
 
-    /// Remembers an accepted message, unless another one came in between that makes it break a rule after all. `now` is
-    /// the slot of the wall clock.
+    /// Records an accepted message, unless one committed since its validation makes it break a rule. `now` is
+    /// the wall-clock slot.
     ///
     /// # Errors
-    /// The rule it breaks now; nothing of it is remembered then.
+    /// The rule that the message now breaks; nothing is recorded then.
     pub fn commit(&mut self, update: &Update, now: Slot) -> Result<()> {
-        let now = self.follow_clock(short(now.get()));
-        self.forget_the_old(now);
+        let now = self.follow_clock(saturate_u32(now.get()));
+        self.evict(now);
         let id = self.key.hash_one(update.id);
         let before = self.before_in(id, update);
-        before.still_holds()?;
-        let (first, more) = before.notes_of_it(now);
+        before.recheck()?;
+        let (first, more) = before.notes_to_store(now);
         let history = self.histories.entry(id).or_default();
         let others = self.notes.saturating_sub(history.notes.len());
         first.into_iter().chain(more).for_each(|note| history.add(note));
@@ -162,13 +168,14 @@ impl SeenState {
         Ok(())
     }
 
-    /// The slot in which a commit counts. Two threads may commit around the start of a slot; a longer step back is the clock's.
+    /// Returns the slot to record a commit in. One slot back is a race of two threads; more means the clock
+    /// was set back.
     fn follow_clock(&mut self, now: u32) -> u32 {
         let latest = self.noted.back().map_or(now, |(at, _)| *at);
         if latest <= now.saturating_add(1) {
             return latest.max(now);
         }
-        // Signers whose clocks were ahead together with ours would be refused until those slots are over.
+        // Otherwise signers whose clocks were ahead like ours would be refused until those slots pass.
         let is_future = |slot: u32| slot > now.saturating_add(1);
         self.histories.retain(|_, history| {
             let gone = history.retain(|note| {
@@ -184,13 +191,13 @@ impl SeenState {
         now
     }
 
-    /// Drops some of what is too old, and what is too much.
-    fn forget_the_old(&mut self, now: u32) {
-        let slots_kept = short(self.slots_per_epoch.saturating_mul(2).saturating_add(4));
+    /// Evicts some expired notes, and any over the limit.
+    fn evict(&mut self, now: u32) {
+        let slots_kept = saturate_u32(self.slots_per_epoch.saturating_mul(2).saturating_add(4));
         for turn in 0.. {
             let Some((at, ids)) = self.noted.front_mut() else { return };
             let at = *at;
-            let is_due = turn < FORGOTTEN_AT_ONCE && now.saturating_sub(at) > slots_kept;
+            let is_due = turn < PRUNED_PER_COMMIT && now.saturating_sub(at) > slots_kept;
             if !is_due && self.notes < self.max_notes {
                 return;
             }
@@ -210,12 +217,12 @@ impl SeenState {
 
 #[cfg(test)]
 impl SeenState {
-    /// The notes that there are, whatever was counted.
+    /// Counts the notes, ignoring the cached count.
     pub(crate) fn recount(&self) -> usize {
         self.histories.values().map(|history| history.notes.len()).sum()
     }
 
-    /// What it has asked of the allocator.
+    /// Heap memory in use, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let table = self.histories.capacity().next_power_of_two() * (size_of::<(u64, History)>() + 1);
         let notes = self.histories.values().map(|history| history.notes.capacity() * size_of::<Note>());

@@ -1,4 +1,4 @@
-//! What is remembered of one accepted message.
+//! A compact record of one accepted message.
 
 use std::hash::{BuildHasher, Hash, RandomState};
 
@@ -6,7 +6,7 @@ use types::QbftMessageType;
 
 use super::{BuilderMessage, Phase};
 
-/// What a signer did.
+/// A message's type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
     Proposal,
@@ -16,12 +16,12 @@ pub(super) enum Step {
     /// A commit of several signers.
     Decided,
     Signatures(Phase),
-    /// One root of a bundle.
+    /// One builder root.
     Builder(BuilderMessage),
 }
 
 impl Step {
-    /// Of one signer. Rule 36 lets no other kind come here.
+    /// Maps a one-signer type. Rule 36 excludes `Other`.
     pub(super) const fn of(kind: QbftMessageType) -> Self {
         match kind {
             QbftMessageType::Proposal => Self::Proposal,
@@ -35,26 +35,26 @@ impl Step {
 /// One accepted message, in 24 bytes: a node on all subnets holds two million.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Note {
-    /// Of its duty.
+    /// Duty's slot.
     pub slot: u32,
-    /// The slot of the wall clock at its commit.
+    /// The wall-clock slot of its commit.
     pub at: u32,
-    /// A fingerprint.
+    /// Peer ID hash.
     pub forwarder: u32,
-    /// The operator; of a decided message, one bit for each place in the committee.
+    /// The operator ID; for a decided message, a bit mask of its signers.
     pub signer: u32,
     /// The fingerprint of a proposal's value, or of a builder's root.
     pub root: u32,
-    /// 0 outside consensus.
+    /// QBFT round, or 0.
     pub round: u8,
     pub step: Step,
 }
 
-/// Slots and operators are counted up from 0, and none that is accepted comes near the end of 32 bits.
-pub(super) fn short(number: u64) -> u32 {
+/// Narrows a slot or operator ID to 32 bits, saturating. Accepted values are far below that limit.
+pub(super) fn saturate_u32(number: u64) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
 pub(super) fn fingerprint(key: &RandomState, of: impl Hash) -> u32 {
-    short(key.hash_one(of) >> 32)
+    saturate_u32(key.hash_one(of) >> 32)
 }

@@ -6,24 +6,24 @@ use types::{
 
 use crate::inbound::PeerKey;
 
-/// When partial signatures are sent.
+/// A partial signature's duty phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
     PreConsensus,
     PostConsensus,
 }
 
-/// What a proposer tells builders. For one slot it may come more than once: what is signed tells the bundles apart.
+/// A proposer's message to builders. A slot may have several, which differ in their signing roots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum BuilderMessage {
-    /// Anew when a reorganisation changes who proposes.
+    /// Sent again when a reorg changes the proposer.
     Preferences,
     /// One for each builder.
     Authorisation,
 }
 
 impl BuilderMessage {
-    /// Different signing roots for one slot.
+    /// Max distinct signing roots per slot.
     pub(crate) const fn limit(self) -> usize {
         match self {
             Self::Preferences => 4,
@@ -32,7 +32,7 @@ impl BuilderMessage {
     }
 }
 
-/// What a message shows of its signers.
+/// The step that a message represents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Observation {
     Consensus {
@@ -60,8 +60,8 @@ impl Observation {
     }
 }
 
-/// The change of [`crate::SeenState`] that follows from one message. Commit it only when the message is acted on: one that
-/// is refused for its signature must leave no trace.
+/// The change that one message makes to [`crate::SeenState`]. Commit it only if the message is acted on: a
+/// message with a bad signature must leave no trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use = "what has been seen is forgotten unless the update is committed"]
 pub struct Update {
@@ -71,10 +71,10 @@ pub struct Update {
     pub(crate) epoch: Epoch,
     /// Ascending.
     pub(crate) signers: Vec<OperatorId>,
-    /// One bit for each place in the committee.
+    /// Signers, one bit per committee member.
     pub(crate) signer_mask: u16,
     pub(crate) observation: Observation,
-    /// Duties of one signer in the epoch; `None` for any number.
+    /// Max duties per signer and epoch; `None` if unlimited.
     pub(crate) duty_limit: Option<u64>,
     /// Whether a signer may return to an earlier slot.
     pub(crate) slots_may_overlap: bool,

@@ -61,7 +61,7 @@ fn rules_33_and_35_full_data() {
     assert_eq!(world.refusal(&decided), None);
     let forged = decided.with(|d| d.full_data = b"another".to_vec());
     assert_eq!(world.refusal(&forged), Some(Refusal::InvalidHash));
-    // The reference leaves a proposal without its value to consensus.
+    // The Go node leaves a proposal without its value to consensus.
     let stripped = of(&world, QbftMessageType::Proposal).with(|d| d.full_data.clear());
     assert_eq!(world.refusal(&stripped), Some(Refusal::MissingValue));
 }

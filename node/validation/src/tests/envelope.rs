@@ -47,7 +47,8 @@ fn rule_3_ssz() {
     damaged[0] = 15;
     assert_eq!(world.judge_bytes(&damaged, &draft).unwrap_err(), Refusal::Malformed);
     assert_eq!(world.judge_bytes(&bytes[..bytes.len() / 2], &draft).unwrap_err(), Refusal::Malformed);
-    // The limit of the data depends on the fork of the message; this data has no slot, so the receive time decides.
+    // The limit of the data depends on the fork of the message; this data has no slot, so the receive time
+    // decides.
     let raw = |len, slot| world.prepare_at(slot).with(|draft| draft.body = Body::Raw(vec![0; len]));
     assert_eq!(world.refusal(&raw(722_412, SLOT)), Some(Refusal::UndecodableData));
     assert_eq!(world.refusal(&raw(722_413, SLOT)), Some(Refusal::Malformed));

@@ -1,4 +1,5 @@
-//! Slots of the beacon chain's fork Gloas, under Alan and under Boole: each rule that differs there, just inside and just outside.
+//! Slots of the beacon chain's fork Gloas, under Alan and under Boole: each rule that differs there, just
+//! inside and just outside.
 
 use types::{
     List, PartialSignatureMessage, PartialSignatureType as Type, QbftMessageType as Kind, Root, Round,

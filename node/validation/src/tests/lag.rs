@@ -11,8 +11,8 @@ fn judged(reader: &World, draft: &Draft) -> Option<(Refusal, Verdict)> {
     Some((refusal, refusal.verdict(draft.id.role())))
 }
 
-/// The world a block later: the validator is run by the first `staying` operators of before and another one, who is given too. The subnet is the same,
-/// so that the topic does not tell.
+/// The world a block later: the validator is run by the first `staying` operators of before and another one,
+/// who is given too. The subnet is the same, so that the topic does not tell.
 fn with_another_committee(staying: u64) -> (World, OperatorId) {
     let mut world = World::new();
     let subnet = topic(SsvFork::Alan, &ids(1..=4));

@@ -1,4 +1,5 @@
-//! `RULES.md` says what the code says. After a wanted change: `UPDATE_RULES=1 cargo test -p validation rules_page`.
+//! `RULES.md` says what the code says. After a wanted change:
+//! `UPDATE_RULES=1 cargo test -p validation rules_page`.
 
 use std::fmt::Write;
 
@@ -15,7 +16,7 @@ SSV forks have the same order; which of them applies follows from the slot of th
 come before Boole or after it; its column says what it changes in either. *Ignore* drops a message and blames
 nobody; *reject* also counts an invalid delivery against every peer that forwarded it. *Ignore (validator)* ignores a message about one
 validator, whose committee may have changed a block ago, and rejects one about a committee. A message that breaks no rule is
-accepted. The code is the name of the refusal, which is also its label in the metrics; the reason is what the reference
+accepted. The code is the name of the refusal, which is also its label in the metrics; the reason is what the Go node
 counts it by. Figures are those of the main network. Rules 1 to 28 are for all messages, 30 to 56 for consensus, 57 to 76 for partial
 signatures.
 
@@ -27,7 +28,7 @@ This page is written from the code (`src/refusal.rs`); do not edit it. After a c
 ";
 
 const FOOT: &str = "
-Numbers that are missing are rules of the reference that nothing off the wire can break here: 4 and 14 (an absent message), 12 (a
+Numbers that are missing are rules of the Go node that nothing off the wire can break here: 4 and 14 (an absent message), 12 (a
 registry that fails to answer: ours is in memory), 16 and 29 (data above the limit of consensus, which is above the limit
 of the encoding). Rule 34 stands for two of our own; there it is a hash that fails.
 ";

@@ -7,7 +7,8 @@ use types::{
 use super::world::*;
 use crate::{Refusal, Verdict};
 
-/// Puts bytes at the start of a field, and moves the offsets that stand at `later`, those of the fields behind it.
+/// Puts bytes at the start of a field, and moves the offsets that stand at `later`, those of the fields
+/// behind it.
 fn inserted(mut bytes: Vec<u8>, offset_at: usize, later: &[usize], more: &[u8]) -> Vec<u8> {
     let offset = |bytes: &[u8], at: usize| u32::from_le_bytes(*bytes[at..].first_chunk().unwrap());
     for at in later {

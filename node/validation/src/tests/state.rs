@@ -118,8 +118,8 @@ fn a_crowd_of_forwarders_does_not_make_one_message_id_grow_without_end() {
     assert_eq!(world.seen.recount(), world.seen.slot_states());
 }
 
-/// A tenth of a node on all subnets, for three epochs: 130,000 validators send selection proofs from five signers each, and 800 committees
-/// say ten things a slot, all by way of any of 60 peers.
+/// A tenth of a node on all subnets, for three epochs: 130,000 validators send selection proofs from five
+/// signers each, and 800 committees say ten things a slot, all by way of any of 60 peers.
 #[test]
 fn all_subnets_of_the_main_network_fit_in_100_mib_and_stay_below_the_bound() {
     let mut world = World::new();

@@ -1,5 +1,5 @@
-//! Two versions of one message: an operator says one thing here and another there, or somebody on the way changes what no signature covers. Nobody who
-//! passes on in good faith what it heard may pay for it.
+//! Two versions of one message: an operator says one thing here and another there, or somebody on the way
+//! changes what no signature covers. Nobody who passes on in good faith what it heard may pay for it.
 
 use types::{PartialSignatureType as Type, QbftMessageType as Kind, Root, Round, RunnerRole};
 

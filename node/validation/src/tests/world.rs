@@ -72,7 +72,8 @@ impl Registry {
         id
     }
 
-    /// Forgets all but so many of a committee's validators, as if the beacon node had not been asked for the others yet.
+    /// Forgets all but so many of a committee's validators, as if the beacon node had not been asked for the
+    /// others yet.
     pub(super) fn know_only(&mut self, committee: CommitteeId, validators: usize) {
         self.committees.get_mut(&committee).unwrap().known.truncate(validators);
     }
@@ -132,7 +133,8 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Operators 1 to 13 are registered; 1 to 4 form a committee of ten validators, one of which has a known key.
+    /// Operators 1 to 13 are registered; 1 to 4 form a committee of ten validators, one of which has a known
+    /// key.
     pub(super) fn new() -> Self {
         let mut registry = Registry { operators: (1..=13).map(OperatorId).collect(), ..Registry::default() };
         let committee = registry.add_committee(ids(1..=4), 10);

@@ -1,8 +1,9 @@
-//! Every rule of both forks: one message just inside, which breaks no rule, and one just outside, with the refusal and verdict that
-//! must follow.
+//! Every rule of both forks: one message just inside, which breaks no rule, and one just outside, with the
+//! refusal and verdict that must follow.
 //!
-//! The other modules explore the rules one by one; this one makes sure that none is missing. The verdicts are written down here from
-//! the reference (ssv `message/validation`), not taken from the code; those of rules 22, 47, 48, 57, 68 and 72 are ours (`verdict.rs`).
+//! The other modules explore the rules one by one; this one makes sure that none is missing. The verdicts are
+//! written down here from the Go node (ssv `message/validation`), not taken from the code; those of rules 22,
+//! 47, 48, 57, 68 and 72 are ours (`verdict.rs`).
 
 mod consensus;
 mod envelope;
@@ -63,7 +64,7 @@ fn cases() -> impl Iterator<Item = &'static Case> {
 }
 
 #[test]
-fn every_case_is_judged_as_the_reference_does() {
+fn every_case_is_judged_as_the_go_node_does() {
     for case in cases() {
         for fork in case.forks {
             let (rule, slot) = (case.rule, slot_of(*fork));
@@ -83,8 +84,8 @@ fn every_case_is_judged_as_the_reference_does() {
 /// The signatures are the caller's to check: `operator` `intake::tests` has the messages of these two rules.
 const OF_THE_CALLER: [u8; 2] = [56, 76];
 
-/// Rules that a fork does not have: Boole's limit of 57 is that of the encoding, and has no role for 74; Alan has none for the second 73. The
-/// second 65 and 68 came with Gloas, whose rules are in `tests::gloas`.
+/// Rules that a fork does not have: Boole's limit of 57 is that of the encoding, and has no role for 74; Alan
+/// has none for the second 73. The second 65 and 68 came with Gloas, whose rules are in `tests::gloas`.
 const MISSING: [(u8, Refusal, SsvFork); 7] = [
     (57, Refusal::PartialSignaturesTooBig, SsvFork::Boole),
     (73, Refusal::SextupleValidatorIndex, SsvFork::Alan),
