@@ -1,4 +1,4 @@
-//! Addresses as the operator writes them: a host, and a trusted peer.
+//! Addresses in the configuration: hosts and trusted peers.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -8,21 +8,21 @@ use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
 use serde::Deserialize;
 
-/// Trusted peers, and addresses of them in all, that a node takes.
+/// Max configured trusted peers, counting each of their addresses.
 pub const MAX_TRUSTED: usize = 64;
 
-/// Why a text is no address.
+/// An address parse error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    /// It is no [`Host`].
+    /// Invalid [`Host`].
     #[error("expected an IP address or a host name, without scheme or port")]
     Host,
-    /// It is no [`TrustedPeer`].
+    /// Invalid [`TrustedPeer`].
     #[error(
         "expected a multiaddress such as /ip4/203.0.113.7/tcp/13001/p2p/PEER_ID (or starting with /ip6/ADDRESS or /dns/NAME)"
     )]
     Peer,
-    /// It is a node record.
+    /// An ENR was given.
     #[error("an ENR belongs in p2p.bootnodes; run `capstan status` on that node to get its multiaddress")]
     Record,
 }
@@ -39,14 +39,14 @@ types::named_enum! {
 }
 
 impl Family {
-    /// That of an address.
+    /// An IP's family.
     #[must_use]
     pub const fn of(ip: IpAddr) -> Self {
         if ip.is_ipv4() { Self::V4 } else { Self::V6 }
     }
 }
 
-/// Whether an address cannot be reached from the internet.
+/// Whether an address is unreachable from the internet.
 #[must_use]
 pub const fn is_private(address: IpAddr) -> bool {
     match address.to_canonical() {
@@ -60,13 +60,13 @@ pub const fn is_private(address: IpAddr) -> bool {
     }
 }
 
-/// A machine.
+/// IP or name
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub enum Host {
-    /// By its address.
+    /// An IP address.
     Ip(IpAddr),
-    /// By a name, whose address may change.
+    /// A DNS name, whose IP may change.
     Name(String),
 }
 
@@ -107,7 +107,7 @@ impl FromStr for Host {
         let mut labels = text.strip_suffix('.').unwrap_or(text).split('.');
         let fits = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         let is_name = labels.clone().all(|label| (1..=63).contains(&label.len()) && label.bytes().all(fits));
-        // A mistyped address, of which the system's resolver would make some other address.
+        // A mistyped IP address, which the system's resolver would read as a different one.
         let is_number = labels.next_back().is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
         if is_name && !is_number && text.len() <= 254 {
             Ok(Self::Name(text.to_ascii_lowercase()))
@@ -137,21 +137,21 @@ impl fmt::Display for Host {
 /// Where a peer listens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
-    /// Its machine.
+    /// IP or name.
     pub host: Host,
-    /// Which of a name's addresses count; none for all.
+    /// Limits a name to one IP family; `None` for both.
     pub family: Option<Family>,
     /// Its TCP port.
     pub port: u16,
 }
 
-/// A peer that is always dialled and never trimmed. As text it is a multiaddress, as for the Go node.
+/// A peer that is always dialled and never trimmed. Written as a multiaddress, as for the Go node.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub struct TrustedPeer {
-    /// Who.
+    /// ID.
     pub peer: PeerId,
-    /// Where; none if it dials us, or discovery finds it.
+    /// `None` if it dials us, or discovery finds it.
     pub place: Option<Place>,
 }
 

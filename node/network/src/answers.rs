@@ -1,4 +1,5 @@
-//! What this crate makes of a stranger's bytes, in words that `scripts/go-peers.d/differ` compares with Go's. Not in the node.
+//! Describes how this crate parses untrusted bytes, for `scripts/go-peers.d/differ` to compare with Go. Not
+//! part of the node.
 
 #[cfg(test)]
 mod tests;
@@ -12,12 +13,13 @@ use crate::gossip::wire::{self, Ids, Message, Part};
 use crate::handshake::envelope;
 use crate::record;
 
-/// Answers a question with items between semicolons; none if it is no question. Bytes are in hex, but for a record's.
+/// Answers a query with items separated by semicolons; `None` if it is invalid. Bytes are in hex, except for
+/// an ENR.
 ///
 /// | Question | Items |
 /// |---|---|
 /// | `read RPC` | its parts, by kind |
-/// | `hear STREAM` | what a router passes on and takes, and whether the stream's sender is `penalised` or its stream `ended` |
+/// | `hear STREAM` | what a router relays and takes; `penalised` for the sender, `ended` for its stream |
 /// | `handshake ENVELOPE` | network, version and subnets, unless it is refused |
 /// | `record enr:TEXT` | what is learned from it, unless it is refused |
 #[must_use]
@@ -69,7 +71,7 @@ fn hear(stream: &[u8]) -> Option<Vec<String>> {
 
 fn handshake(bytes: &[u8]) -> Option<String> {
     let info = envelope::open(bytes).ok()?;
-    // Go puts another number of replacement characters for what is no Unicode.
+    // Go emits a different number of replacement characters for invalid UTF-8.
     let plain = |text: &str| encode(text.replace(char::REPLACEMENT_CHARACTER, ""));
     let version = info.metadata.as_ref().map_or("", |metadata| metadata.node_version.as_str());
     Some(format!("{} {} {}", plain(&info.network_id), plain(version), info.subnets().to_hex()))

@@ -1,4 +1,5 @@
-//! The swarm's behaviour: the gate and the limits first, so that a refused connection never reaches the protocols.
+//! The swarm's behaviour: the gate and the limits first, so that a refused connection never reaches the
+//! protocols.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,22 +20,22 @@ use crate::peers::trusted::Trusted;
 use crate::rules::WireRules;
 use crate::transport;
 
-/// Time for dialling and the noise handshake, and for either half of our own handshake.
+/// Timeout for a dial with its noise handshake, and for each half of the SSV handshake.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// Connections live until one side decides; nothing is closed for being idle.
+/// Effectively infinite: connections are never closed for being idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(365 * 24 * 3600);
-/// Connections of one peer: two that dial each other at once have two for a moment, and a peer that restarted must get in while its old
-/// connections have not timed out yet. Those that are replaced are closed.
+/// Max connections per peer. Simultaneous dials briefly give two, and a restarted peer must get in before its
+/// old connections time out. Replaced connections are closed.
 pub(crate) const PER_PEER: u32 = 4;
-/// The protocol version of the Go library; nobody compares it.
+/// The Go library's identify version; nobody checks it.
 const IDENTIFY_VERSION: &str = "ipfs/0.1.0";
 
 #[derive(NetworkBehaviour)]
 pub(crate) struct Behaviour {
     pub(crate) gate: Gate,
-    /// Trusted peers pass these.
+    /// Trusted peers are exempt.
     pub(crate) limits: connection_limits::Behaviour,
-    /// And this one holds for them too.
+    /// Also limits trusted peers.
     pub(crate) per_peer: connection_limits::Behaviour,
     pub(crate) identify: identify::Behaviour,
     pub(crate) handshake: request_response::Behaviour<EnvelopeCodec>,

@@ -1,4 +1,4 @@
-//! What the network is started with, and why it may not start.
+//! The network's configuration and startup errors.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
@@ -14,62 +14,64 @@ use crate::reach::names::Resolver;
 use crate::reach::upnp::Upnp;
 use crate::record::RecordError;
 
-/// The `[p2p]` section, ready to use. Everything that is the network's own is in the rules.
+/// The parsed `[p2p]` section. Parameters of the SSV network itself are in the rules.
 #[derive(Debug)]
 pub struct NetworkConfig {
     /// Our identity.
     pub key: NetworkKey,
     /// Address to listen on, TCP and UDP.
     pub listen: IpAddr,
-    /// A second one with the same ports, if the first is IPv4.
+    /// An IPv6 address too (same ports), if `listen` is IPv4.
     pub listen_ipv6: Option<Ipv6Addr>,
     /// libp2p port; 0 takes any free one.
     pub tcp_port: u16,
     /// discv5 port; 0 takes any free one.
     pub udp_port: u16,
-    /// Where others reach `listen`. Without this and the next, peers vote on our addresses.
+    /// Public address of `listen`. If no external address is set, peers vote on ours.
     pub external_address: Option<Host>,
-    /// Where others reach `listen_ipv6`.
+    /// Public address of `listen_ipv6`.
     pub external_address_ipv6: Option<Host>,
-    /// The TCP port at which others reach `listen`, if it is another one.
+    /// The public TCP port of `listen`, if it differs from `tcp_port`.
     pub external_tcp_port: Option<u16>,
-    /// The same for UDP.
+    /// Public UDP port.
     pub external_udp_port: Option<u16>,
-    /// Has the router forward the ports of `listen`.
+    /// Forwards the ports of `listen` by UPnP.
     pub upnp: Option<Upnp>,
     /// Peers that are always dialled and never trimmed; [`MAX_TRUSTED`](crate::MAX_TRUSTED) at most.
     pub trusted_peers: Vec<TrustedPeer>,
-    /// Looks up the host names among all these.
+    /// Resolves the configured host names.
     pub resolver: Resolver,
-    /// Node records to start from, besides those of the rules.
+    /// Bootnode ENRs, in addition to those of the rules.
     pub bootnodes: Vec<String>,
-    /// Where peers are kept for the next start, with their backoffs in a file beside it; none keeps them in memory alone.
+    /// File that saves peers across restarts; their gossip backoffs go in a file beside it. `None` saves
+    /// nothing.
     pub peers_file: Option<PathBuf>,
-    /// Whether the key is used this once. Our record says so, and peers do not keep it.
+    /// Whether the key is used only once. Our ENR says so, and peers do not save it.
     pub is_temporary: bool,
-    /// Peers to aim for; raised by three for each subnet of ours, up to 150.
+    /// Target peer count; raised by three per subnet of ours, up to 150.
     pub max_peers: u32,
-    /// The fork that is active at the start.
+    /// The fork that is active at startup.
     pub fork: SsvFork,
     /// Our version, as told to peers.
     pub version: String,
-    /// How long a peer is refused that we trimmed, whose score is bad, or that flooded us: [`BARRED`] but in tests.
+    /// Ban duration for a peer that was trimmed, scored badly or flooded us: [`BARRED`], except in tests.
     pub barred_for: Duration,
-    /// How long a connection may lack a gossip stream: [`STREAM_WAIT`] but in tests.
+    /// Max time without a gossip stream: [`STREAM_WAIT`], except in tests.
     pub stream_wait: Duration,
 }
 
-/// How long a peer is refused that we sent away for its conduct or for want of room.
+/// Ban duration for a peer that we disconnected for misbehaviour or lack of room.
 pub const BARRED: Duration = Duration::from_secs(30 * 60);
 
 /// How long a connection may lack a gossip stream. The Go node opens one again within a second, or never.
 pub const STREAM_WAIT: Duration = Duration::from_secs(10);
 
-/// Peers that a node aims for under its second identity, besides those for each subnet.
+/// Target peer count of a temporary identity, before the extra peers for each subnet.
 const SECOND_IDENTITY_PEERS: u32 = 20;
 
 impl NetworkConfig {
-    /// The same network with a fresh key and any free ports: a second identity, which peers cannot link to the first by its id.
+    /// Copies the config with a fresh key and any free ports: a temporary identity, which peers cannot link
+    /// to ours by its ID.
     #[must_use]
     pub fn under_another_name(&self, fork: SsvFork) -> Self {
         let own = self.key.peer_id().ok();
@@ -97,7 +99,7 @@ impl NetworkConfig {
         }
     }
 
-    /// A node on this machine alone: 127.0.0.1, free ports, a fresh key, Alan. The start of every test.
+    /// The base config of tests: 127.0.0.1 only, free ports, a fresh key, the Alan fork.
     #[must_use]
     pub fn loopback() -> Self {
         let localhost = IpAddr::from([127, 0, 0, 1]);
@@ -126,26 +128,26 @@ impl NetworkConfig {
     }
 }
 
-/// Why the network did not start. All of it is for the operator to mend.
+/// Why the network did not start. The operator must fix the cause.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The key is unusable.
     #[error(transparent)]
     Key(#[from] KeyError),
-    /// Our own record cannot be made.
+    /// Our ENR cannot be built.
     #[error(transparent)]
     Record(#[from] RecordError),
     /// Discovery did not start.
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
-    /// A bootnode's record does not parse.
+    /// A bootnode's ENR does not parse.
     #[error(
         "bootnode {position} is not an ENR (`enr:...`): {reason}; check `p2p.bootnodes` and the network file"
     )]
     Bootnode {
         /// Position in the list, from 1, the configured ones first.
         position: usize,
-        /// What is wrong with it.
+        /// The parse error.
         reason: String,
     },
     /// The TCP port is taken, or the address is not ours.
@@ -153,7 +155,7 @@ pub enum StartError {
     Listen {
         /// The address tried.
         address: SocketAddr,
-        /// The system's answer.
+        /// The OS error.
         source: std::io::Error,
     },
     /// The address cannot be listened on at all.
@@ -161,13 +163,13 @@ pub enum StartError {
     Unsupported {
         /// The address tried.
         address: SocketAddr,
-        /// The library's answer.
+        /// The libp2p error.
         reason: TransportError<std::io::Error>,
     },
-    /// The noise identity cannot be made of the key.
+    /// The key is unusable for noise encryption.
     #[error("the network key cannot be used for encryption: {0}")]
     Noise(noise::Error),
-    /// The system gives no thread for the network.
+    /// The network's thread cannot be spawned.
     #[error("cannot start the P2P thread: {0}; raise the limits on threads and open files")]
     Thread(std::io::Error),
     /// The swarm refused its configuration.

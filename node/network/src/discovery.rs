@@ -1,8 +1,8 @@
-//! Discovery: discv5 with the protocol id of the network, fed by bootnodes, yielding node records.
+//! Peer discovery: runs discv5 with the network's protocol ID, starting from bootnodes.
 //!
-//! A record is yielded whenever one is learned: from an answer to a query, or from a node that opened a session with us.
-//! What to do with it is the dialler's affair. Queries walk towards random targets, at the [`Pace`] that the number of peers asks for.
-//! Source: ssv `network/discovery`.
+//! Yields every node record (ENR) that it learns, from a query's response or from a node that opens a session
+//! with us. The dialler decides what to do with it. Queries go to random targets, at a [`Pace`] that depends
+//! on the peer count. Source: ssv `network/discovery`.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
@@ -28,7 +28,7 @@ use bootnodes::Bootnodes;
 pub(crate) use pace::Need;
 use pace::Pace;
 
-/// Nodes told of a changed record, one after the other.
+/// Max nodes pinged, one by one, when our ENR changes.
 const ANNOUNCED_TO: usize = 64;
 const SOCKET_WAIT: Duration = Duration::from_secs(1);
 const SOCKET_POLL: Duration = Duration::from_millis(2);
@@ -41,7 +41,7 @@ pub enum DiscoveryError {
     Bind {
         /// The address tried.
         address: SocketAddr,
-        /// The system's answer.
+        /// The OS error.
         source: std::io::Error,
     },
     /// discv5 refused its own configuration.
@@ -56,11 +56,11 @@ pub enum DiscoveryError {
 pub(crate) struct DiscoveryOptions {
     pub key: CombinedKey,
     pub record: Enr,
-    /// One, or one of each family.
+    /// At most one per IP family.
     pub sockets: Vec<UdpSocket>,
     pub protocol_id: [u8; 6],
     pub bootnodes: Vec<Enr>,
-    /// Off on networks that live on one address: packet filter and one-address limits.
+    /// Enables the packet filter and per-IP limits; off on one-host networks.
     pub limits: bool,
     /// Whether peers' votes may change our address.
     pub learn_address: bool,
@@ -75,26 +75,26 @@ pub(crate) struct Discovery {
     query: JoinSet<Vec<Enr>>,
     found: VecDeque<Enr>,
     bootnodes: Bootnodes,
-    /// Whether others may know of us.
+    /// Whether we may contact nodes.
     begun: bool,
     next_query: Instant,
     pace: Pace,
     announcement: Option<AbortHandle>,
-    /// Held by discv5 alone: by its tasks and its configuration.
+    /// Only discv5 (its tasks and config) keeps them open.
     sockets: Vec<Weak<UdpSocket>>,
 }
 
-/// What discovery has to say.
+/// An event from discovery.
 pub(crate) enum Discovered {
-    /// A node exists, as another one says.
+    /// Another node reported this ENR.
     Node(Box<Enr>),
-    /// A node opened a session with us, or we with it: it is there.
+    /// A discv5 session with this node opened, so it is online.
     Live(Box<Enr>),
-    /// Our own address changed by the vote of peers.
+    /// Peers' votes changed our external address.
     OwnAddress,
 }
 
-/// Binds a UDP socket (port 0: any), and gives its port.
+/// Binds a UDP socket (port 0: any); returns its port.
 pub(crate) fn bind(address: IpAddr, port: u16) -> Result<(UdpSocket, u16), DiscoveryError> {
     let address = SocketAddr::new(address, port);
     let bound =
@@ -116,8 +116,8 @@ impl Discovery {
             }
         }
         let mut builder = ConfigBuilder::new(ListenConfig::FromSockets { ipv4, ipv6 });
-        // Whoever speaks the network's protocol may stand in the table: bootnodes need not be operators, and say nothing of `ssv` then. Whom to dial
-        // is decided by the record.
+        // Any node with our protocol ID may enter the routing table: bootnodes need not be operators, and
+        // then lack the `ssv` entry. The ENR decides whom we dial.
         builder.protocol_identity(ProtocolIdentity { protocol_id, ..ProtocolIdentity::default() });
         if limits {
             builder.enable_packet_filter().ip_limit();
@@ -129,7 +129,7 @@ impl Discovery {
         discv5.start().await.map_err(DiscoveryError::Start)?;
         let events = discv5.event_stream().await.map_err(DiscoveryError::Start)?;
         let had_some = !bootnodes.is_empty();
-        bootnodes.retain(|enr| can_ask(&discv5, enr));
+        bootnodes.retain(|enr| is_contactable(&discv5, enr));
         if had_some && bootnodes.is_empty() && !record::is_temporary(&discv5.local_enr()) {
             warn!(
                 "no bootnode matches this node's IP version; listen on IPv4 too, or add an IPv6 node to \
@@ -152,7 +152,7 @@ impl Discovery {
         })
     }
 
-    /// The next thing learned. Never ends; may be cancelled without loss.
+    /// Waits for the next event. Never ends, and is cancel-safe.
     pub(crate) async fn next(&mut self) -> Discovered {
         loop {
             if let Some(enr) = self.found.pop_front() {
@@ -161,7 +161,7 @@ impl Discovery {
             tokio::select! {
                 event = self.events.recv(), if !self.ended => match event {
                     Some(event) => {
-                        if let Some(discovered) = translate(event) {
+                        if let Some(discovered) = to_discovered(event) {
                             return discovered;
                         }
                     }
@@ -171,38 +171,38 @@ impl Discovery {
                     }
                 },
                 Some(answer) = self.query.join_next() => self.finish_query(answer.unwrap_or_default()),
-                Some(Ok(one_answers)) = self.bootnodes.check.join_next() => self.bootnodes.checked(one_answers),
+                Some(Ok(one_answers)) = self.bootnodes.check.join_next() => self.bootnodes.on_checked(one_answers),
                 () = tokio::time::sleep_until(self.next_query), if self.begun && self.query.is_empty() => self.start_query(),
                 else => std::future::pending().await,
             }
         }
     }
 
-    /// From now on nodes are asked for others, and so learn of us. Before that only who comes to us is answered: another copy of this node may be
-    /// known under our name.
-    pub(crate) const fn begin(&mut self) {
+    /// Starts querying other nodes, which reveals us to them. Until then we only respond, because a duplicate
+    /// instance of this node may be using our identity.
+    pub(crate) const fn start_queries(&mut self) {
         self.begun = true;
     }
 
-    /// Nobody is asked any more.
-    pub(crate) const fn rest(&mut self) {
+    /// Stops sending queries.
+    pub(crate) const fn stop_queries(&mut self) {
         self.begun = false;
     }
 
-    /// The nodes in our table, first those that answer.
+    /// The routing table's ENRs, connected nodes first.
     pub(crate) fn known(&self) -> impl Iterator<Item = Enr> + use<> {
         let mut entries = self.discv5.table_entries();
         entries.sort_by_key(|(_, _, status)| !status.is_connected());
         entries.into_iter().map(|(_, enr, _)| enr)
     }
 
-    /// Puts a node into our table, and gives its newest record. An entry that is as new stays: the library would replace it, and take the node for one
-    /// that does not answer.
+    /// Adds a node to the routing table and returns its newest ENR. An entry that is as new is kept: discv5
+    /// would replace it and treat the node as disconnected.
     pub(crate) fn add(&self, enr: &Enr) -> Enr {
         if let Some(known) = self.discv5.find_enr(&enr.node_id()).filter(|known| known.seq() >= enr.seq()) {
             return known;
         }
-        if can_ask(&self.discv5, enr)
+        if is_contactable(&self.discv5, enr)
             && let Err(reason) = self.discv5.add_enr(enr.clone())
         {
             debug!(%enr, reason, "ENR not added to the routing table");
@@ -210,26 +210,26 @@ impl Discovery {
         enr.clone()
     }
 
-    /// How many peers there are, and what our subnets need, so that queries follow each other faster.
+    /// Reports the peer count and our subnets' need for peers, which may speed up queries.
     pub(crate) fn set_peers(&mut self, need: Need, peers: usize) {
         if self.pace.set(need, peers) {
-            self.bring_forward();
+            self.reschedule_query();
         }
     }
 
-    /// There may be more to find: a node was not known, or our subnets are others.
+    /// Speeds up queries, after finding a new node or changing our subnets.
     pub(crate) fn hurry(&mut self) {
         if self.pace.hurry() {
-            self.bring_forward();
+            self.reschedule_query();
         }
     }
 
-    fn bring_forward(&mut self) {
+    fn reschedule_query(&mut self) {
         self.next_query = self.next_query.min(Instant::now() + self.pace.pause());
     }
 
     fn start_query(&mut self) {
-        // A table that lost its bootnodes (all were down for a while) starts from them again.
+        // Re-adds the bootnodes, which the table drops if they were down for a while.
         for bootnode in &self.bootnodes.records {
             self.add(bootnode);
         }
@@ -240,7 +240,8 @@ impl Discovery {
     fn finish_query(&mut self, nodes: Vec<Enr>) {
         debug!(nodes = nodes.len(), "discovery query finished");
         self.next_query = Instant::now() + self.pace.next();
-        // A temporary name starts from all known peers, and is soon gone: they are not pinged while somebody answers its queries.
+        // A short-lived temporary identity has all known peers as bootnodes, so it pings them only if queries
+        // find nothing.
         if self.begun && (nodes.is_empty() || !record::is_temporary(&self.record())) {
             self.bootnodes.check_if_due(&self.discv5);
         }
@@ -251,7 +252,8 @@ impl Discovery {
         self.discv5.local_enr()
     }
 
-    /// Writes domains and subnets into our record. If it changed, known nodes are told, one by one, in the background.
+    /// Writes domains and subnets into our ENR. If it changed, notifies known nodes one by one in the
+    /// background.
     pub(crate) fn update(&mut self, domains: RecordDomains, subnets: SubnetBits) {
         let now = record::entries(&self.discv5.local_enr());
         if now.domain == Some(domains.current) && now.subnets == Some(subnets) {
@@ -269,8 +271,8 @@ impl Discovery {
         self.hurry();
     }
 
-    /// Writes another address of ours into the record, and tells known nodes if they may know of us.
-    pub(crate) fn move_to(&mut self, udp: SocketAddr) {
+    /// Writes a new external address into our ENR, and notifies known nodes if queries have started.
+    pub(crate) fn set_external_address(&mut self, udp: SocketAddr) {
         if self.discv5.update_local_enr_socket(udp, false) && self.begun {
             self.announce();
         }
@@ -298,18 +300,18 @@ impl Discovery {
         self.announcement = Some(task.abort_handle());
     }
 
-    /// Ends discovery and waits, for at most a second, until its sockets are closed. False if they are not.
+    /// Stops discovery and waits up to a second for its sockets to close. Returns whether they did.
     pub(crate) async fn shutdown(self) -> bool {
         let Self { mut discv5, mut query, mut bootnodes, announcement, sockets, .. } = self;
         if let Some(announcement) = announcement {
             announcement.abort();
         }
-        // A query holds the way to the service, and the service's configuration holds the socket.
+        // A query keeps the discv5 service alive, whose configuration holds the socket.
         query.shutdown().await;
         bootnodes.check.shutdown().await;
         discv5.shutdown();
         drop(discv5);
-        // discv5 does not say when its tasks have ended; the socket does.
+        // discv5 does not report when its tasks end, so watch the socket.
         let closed = async {
             while sockets.iter().any(|socket| socket.strong_count() > 0) {
                 tokio::time::sleep(SOCKET_POLL).await;
@@ -323,13 +325,14 @@ impl Discovery {
     }
 }
 
-/// Whether the node has a UDP address in a family of ours. The library logs an error at each attempt with one that has not.
-fn can_ask(discv5: &Discv5, enr: &Enr) -> bool {
+/// Whether the node has a UDP address in an IP family of ours. If not, discv5 logs an error at each attempt
+/// to contact it.
+fn is_contactable(discv5: &Discv5, enr: &Enr) -> bool {
     discv5.ip_mode().get_contactable_addr(enr).is_some()
 }
 
-fn translate(event: Event) -> Option<Discovered> {
-    // The library's enum is open: what is neither a node nor our address does not concern us.
+fn to_discovered(event: Event) -> Option<Discovered> {
+    // discv5's enum is non-exhaustive; only nodes and our own address matter here.
     if let Event::Discovered(enr) = event {
         Some(Discovered::Node(Box::new(enr)))
     } else if let Event::SessionEstablished(enr, _) = event {
@@ -383,14 +386,14 @@ mod tests {
             learn_address: false,
         };
         let mut discovery = Discovery::start(options).await.unwrap();
-        discovery.begin();
+        discovery.start_queries();
         discovery
     }
 
     #[tokio::test]
     async fn discovery_that_stops_while_it_rests_does_not_panic() {
         let mut discovery = start(Vec::new()).await;
-        discovery.rest();
+        discovery.stop_queries();
         discovery.events.close();
         assert!(tokio::time::timeout(SOCKET_POLL, discovery.next()).await.is_err());
         assert!(discovery.ended);
@@ -419,7 +422,7 @@ mod tests {
             let mut discovery = start(bootnodes).await;
             discovery.finish_query(Vec::new());
             let one_answers = discovery.bootnodes.check.join_next().await.unwrap().unwrap();
-            discovery.bootnodes.checked(one_answers);
+            discovery.bootnodes.on_checked(one_answers);
             assert_eq!(discovery.bootnodes.are_silent, are_silent);
         }
     }

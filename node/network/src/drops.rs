@@ -1,4 +1,4 @@
-//! What was dropped, counted by reason. Every bound of this crate has its line here (promise 5).
+//! Counts dropped messages and connections. Each bound of this crate has a reason (promise 5).
 
 use tokio::sync::watch;
 
@@ -8,7 +8,8 @@ types::named_enum! {
     pub enum DropReason {
         /// An incoming message carried a signature; the forwarder was penalised.
         SignaturePresent => "signature_present",
-        /// An incoming message named no author that the Go node can read: it was taken, but this copy is not relayed.
+        /// An incoming message had no author that the Go node can parse: it was used, but this copy is not
+        /// relayed.
         AuthorMissing => "author_missing",
         /// The consumer's event queue was full: the message was ignored and is not relayed.
         EventQueueFull => "event_queue_full",
@@ -22,26 +23,28 @@ types::named_enum! {
         VerdictTooLate => "verdict_too_late",
         /// An incoming connection was refused: its address opened too many.
         InboundRate => "inbound_rate",
-        /// A connection was refused: there are as many as there may be, in all, inbound, of this peer or under way. Or one of a peer's was
-        /// closed, that another has replaced.
+        /// A connection was refused at a limit (total, inbound, per peer or pending), or was closed because a
+        /// newer one of the same peer replaced it.
         ConnectionLimit => "connection_limit",
-        /// A connection was refused: the peer is barred for a while (trimmed, bad score, other network).
+        /// A connection was refused: the peer is banned for a while (such as trimmed or bad score).
         PeerBarred => "peer_barred",
         /// A peer's send queue was full: the message went to the others and not to it.
         PeerQueueFull => "peer_queue_full",
-        /// A peer announced messages without a recent, timely pong: they were asked for, but it is not held to them.
+        /// A peer announced messages without a recent, timely pong: we requested them, but do not penalise a
+        /// miss.
         StaleAnnouncement => "stale_announcement",
-        /// A message came on a topic that we are not on: it was not taken note of, nobody is punished.
+        /// A message came on a topic that we have not joined: it was dropped without a penalty.
         TopicNotJoined => "topic_not_joined",
-        /// A peer brought more messages than the whole network carries: the surplus was not taken note of.
+        /// A peer sent more messages than the whole network carries: the excess was dropped.
         MessageRate => "message_rate",
-        /// Parts of an RPC could not be read, or it had too many: they were skipped, and the stream goes on.
+        /// An RPC had malformed parts, or too many: they were skipped, and the stream stays open.
         RpcUnreadable => "rpc_unreadable",
-        /// A long RPC was given up, since the unfinished ones of all peers took too much memory; its stream goes on.
+        /// A long RPC was abandoned, because all peers' incomplete RPCs used too much memory; its stream
+        /// stays open.
         RpcAbandoned => "rpc_abandoned",
-        /// A handshake did not parse, or its signature did not hold.
+        /// A handshake did not parse, or its signature was invalid.
         HandshakeInvalid => "handshake_invalid",
-        /// A peer began more handshakes in a minute than it has any use for; it was disconnected.
+        /// A peer started too many handshakes in a minute; it was disconnected.
         HandshakeTooOften => "handshake_too_often",
     }
 }
@@ -54,19 +57,19 @@ impl DropReason {
     }
 }
 
-/// The counts at one moment.
+/// Snapshot of drop counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DropCounts([u64; DropReason::ALL.len()]);
 
 impl DropCounts {
-    /// How often this happened since the start.
+    /// Drops for this reason since startup.
     #[must_use]
     pub const fn get(&self, reason: DropReason) -> u64 {
         self.0[reason as usize]
     }
 }
 
-/// The counters, watchable: a reader can wait for a count instead of polling for it.
+/// The drop counters, in a watch channel so that a reader can wait instead of poll.
 #[derive(Debug, Default)]
 pub(crate) struct Drops {
     counts: watch::Sender<DropCounts>,

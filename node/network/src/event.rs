@@ -1,4 +1,4 @@
-//! What the network reports, and what it is told in return.
+//! Events from the network, and verdicts on its messages.
 
 use std::time::{Instant, SystemTime};
 
@@ -9,70 +9,71 @@ use crate::gossip::message_id::Key;
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
 
-/// Something happened. Events are queued up to [`EVENT_QUEUE`](crate::EVENT_QUEUE); beyond it a message is ignored (not relayed), another event is
-/// dropped, both counted. The truth about peers is the snapshot of [`NetworkHandle::peers`](crate::NetworkHandle::peers).
+/// An event from the network. Up to [`EVENT_QUEUE`](crate::EVENT_QUEUE) are queued; further ones are dropped
+/// and counted, and such a message is not relayed. For the true state of peers, use
+/// [`NetworkHandle::peers`](crate::NetworkHandle::peers).
 #[derive(Debug)]
 #[allow(
     clippy::large_enum_variant,
     reason = "nearly all events are messages; a box for each would cost more than it saves"
 )]
 pub enum NetworkEvent {
-    /// A message that no one here has seen before. It waits for the verdict on its receipt.
+    /// A message seen for the first time. It awaits a verdict, passed with its receipt.
     Message(InboundMessage),
     /// A peer finished the handshake and is of our network.
     PeerConnected {
-        /// Who.
+        /// ID.
         peer: PeerId,
     },
     /// A peer that had finished the handshake is gone.
     PeerDisconnected {
-        /// Who.
+        /// ID.
         peer: PeerId,
         /// Why.
         reason: DisconnectReason,
     },
     /// A connection ended before its handshake was done.
     PeerRefused {
-        /// Who.
+        /// ID.
         peer: PeerId,
         /// Why.
         reason: DisconnectReason,
     },
     /// A peer joined a topic.
     PeerSubscribed {
-        /// Who.
+        /// ID.
         peer: PeerId,
         /// Which topic.
         topic: Topic,
     },
     /// A peer left a topic.
     PeerUnsubscribed {
-        /// Who.
+        /// ID.
         peer: PeerId,
         /// Which topic.
         topic: Topic,
     },
 }
 
-/// A message as it came.
+/// A received message.
 #[derive(Debug)]
 pub struct InboundMessage {
-    /// Give it back with the verdict.
+    /// Return it with the verdict.
     pub receipt: Receipt,
     /// The topic it came on.
     pub topic: Topic,
     /// The encoded `SignedSSVMessage`, unchecked.
     pub data: Bytes,
-    /// The peer that forwarded it, and that answers for it.
+    /// The forwarding peer, whose score it affects.
     pub from: PeerId,
-    /// The peer that wrote it, by the word of whoever brought it; it may be us, truly (before a restart) or not. The forwarder, if
-    /// it names nobody.
+    /// The claimed author, unverified; it may be us, truly (before a restart) or not. The forwarder, if the
+    /// message names no author.
     pub author: PeerId,
     /// When it reached us.
     pub received_at: SystemTime,
 }
 
-/// The one right to pass a verdict on one message. Dropping it without a verdict leaves the message unrelayed.
+/// A single-use token for passing the verdict on one message. If it is dropped, the message is not relayed.
 #[derive(Debug)]
 #[must_use = "a message without a verdict is not relayed to anyone"]
 pub struct Receipt {
@@ -99,11 +100,12 @@ pub enum Verdict {
     Accept,
     /// Drop it; nobody is to blame.
     Ignore,
-    /// Drop it, and penalise everyone who forwarded it; with the name of the rule that it broke.
+    /// Drop it and penalise every peer that forwarded it. Holds the broken rule's name.
     Reject(&'static str),
 }
 
-/// How soon an accepted message is relayed. Waiting saves writes, and copies for the peers that bring it meanwhile.
+/// How soon an accepted message is relayed. Waiting batches writes, and skips peers that send it to us
+/// meanwhile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Urgency {
     /// At once.
@@ -112,6 +114,6 @@ pub enum Urgency {
     High,
     /// After 50 to 70 ms, in which nearby peers decline a large message.
     Medium,
-    /// Half a second after it arrived, in which all peers that get it elsewhere send their copy.
+    /// 500 ms after arrival, by when all peers that got it elsewhere have sent us their copy.
     Low,
 }

@@ -20,20 +20,21 @@ use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 use crate::traffic::Traffic;
 
-/// Requests to publish that wait. Beyond it [`NetworkHandle::publish`] fails at once.
+/// Size of the publish queue. When it is full, [`NetworkHandle::publish`] fails.
 pub const PUBLISH_QUEUE: usize = 1024;
-/// Verdicts and other commands waiting, and as many accepted messages that are in no hurry. Beyond it a verdict is dropped and counted; other commands wait.
+/// Size of the command queue (with verdicts), and of the queue of non-urgent acceptances. When full, a
+/// verdict is dropped and counted; other commands wait.
 pub const COMMAND_QUEUE: usize = 32_768;
-/// Events waiting for the consumer: the selection proofs of all subnets fit.
+/// Size of the event queue: the selection proofs of all subnets fit.
 pub const EVENT_QUEUE: usize = 32_768;
 
-/// Records that [`NetworkHandle::known`] gives.
+/// Max ENRs from [`NetworkHandle::known`].
 pub const MAX_KNOWN: usize = 256;
 
 /// Why a message was not published. Nothing was sent yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PublishError {
-    /// No peer is on the topic yet. The message goes to the first that comes within half a minute.
+    /// No peer is on the topic yet. The message is sent if one subscribes within 30 seconds.
     #[error("no peer is subscribed to the topic")]
     NoPeers,
     /// The same bytes were published or received within the last 385 s.
@@ -75,12 +76,12 @@ pub enum CommandError {
 
 pub(crate) struct Publication {
     pub messages: Vec<(Topic, Bytes)>,
-    /// They may wait a moment for others, to leave in one write.
+    /// Whether they may wait briefly, to share a write.
     pub can_wait: bool,
     pub reply: oneshot::Sender<Vec<Published>>,
 }
 
-/// The id of a message that is in the send queues, or why it is not.
+/// The ID of a queued message, or why it was not queued.
 type Published = Result<[u8; 12], PublishError>;
 
 pub(crate) enum Command {
@@ -101,7 +102,7 @@ pub(crate) enum Command {
     Shutdown(oneshot::Sender<()>),
 }
 
-/// Talks to the running network.
+/// A handle to the network task.
 #[derive(Clone)]
 pub struct NetworkHandle {
     pub(crate) peer_id: PeerId,
@@ -117,8 +118,9 @@ pub struct NetworkHandle {
 }
 
 impl NetworkHandle {
-    /// Publishes to a topic, subscribed or not; returns the message id once the message is in the send queues of its recipients.
-    /// The network does not give own messages back for 385 s; those of an earlier run of ours may come from peers.
+    /// Publishes to a topic, subscribed or not; returns the message ID once the message is in the send queues
+    /// of its recipients. Echoes of our messages are ignored for 385 s; those from before a restart may be
+    /// delivered.
     ///
     /// # Errors
     /// [`PublishError`]; nothing was sent by then.
@@ -127,8 +129,8 @@ impl NetworkHandle {
         outcomes.pop().unwrap_or(Err(PublishError::Stopped))
     }
 
-    /// As [`Self::publish`] for each message, with one request to the network's thread; answers in their order. Those that `can_wait` leave
-    /// within 10 ms, in one write with what others publish meanwhile. The answer does not wait for that.
+    /// Like [`Self::publish`] for a batch, in one request to the network's thread; results are in order. With
+    /// `can_wait`, the messages are sent within 10 ms, batched with others. The call does not wait for that.
     pub async fn publish_all(&self, messages: Vec<(Topic, Bytes)>, can_wait: bool) -> Vec<Published> {
         let ((reply, answer), count) = (oneshot::channel(), messages.len());
         let error = match self.publications.try_send(Publication { messages, can_wait, reply }) {
@@ -150,7 +152,8 @@ impl NetworkHandle {
         self.count_if_full(&self.commands.try_send(Command::Verdict(receipt, verdict)));
     }
 
-    /// Gives a message back unjudged, for lack of room. It does not count as seen, so another peer can still bring it. Never waits.
+    /// Returns a message unvalidated, for lack of room. It does not count as seen, so another peer can still
+    /// send it. Never waits.
     pub fn turn_away(&self, receipt: Receipt) {
         self.count_if_full(&self.commands.try_send(Command::TurnAway(receipt)));
     }
@@ -170,8 +173,9 @@ impl NetworkHandle {
         }
     }
 
-    /// Runs the consumer of the events on the network's thread, until it ends, the network does, or this future is dropped. Waking
-    /// another thread for each message costs a third of its signature check. The consumer must not block.
+    /// Runs the event consumer on the network's thread, until it ends, the network stops, or this future is
+    /// dropped. Waking another thread per message costs a third of a signature check. The consumer must not
+    /// block.
     pub async fn host(&self, consumer: impl Future<Output = ()> + Send + 'static) {
         if let Err(error) = AbortOnDropHandle::new(self.runtime.spawn(consumer)).await
             && let Ok(panic) = error.try_into_panic()
@@ -180,8 +184,8 @@ impl NetworkHandle {
         }
     }
 
-    /// Sets the topics we are on: missing ones are joined, others left, record and handshake follow. Discovery dials nobody
-    /// before the first call (which may be empty).
+    /// Sets our topics: joins new ones, leaves the others, and updates our ENR and handshake. No peer is
+    /// dialled before the first call (which may be empty).
     ///
     /// # Errors
     /// [`CommandError`]; nothing has changed then.
@@ -190,7 +194,7 @@ impl NetworkHandle {
         self.ask(|reply| Command::Subscribe(topics, reply)).await?
     }
 
-    /// Tells which committees use the subscribed topics, for the score parameters. Due at start and at every epoch.
+    /// Sets the committees of each subscribed topic, for peer scoring. Call it at startup and every epoch.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -206,7 +210,7 @@ impl NetworkHandle {
         self.send(Command::Prefer(subnets.into_iter().collect())).await
     }
 
-    /// Announces the domain of a fork, in record and handshake, from now on. Topics are the caller's choice.
+    /// Announces this fork's domain in our ENR and handshake from now on. Does not change the topics.
     ///
     /// # Errors
     /// [`CommandError::UnknownFork`] if the network has no domain for it.
@@ -214,7 +218,7 @@ impl NetworkHandle {
         self.ask(|reply| Command::Fork(fork, reply)).await?
     }
 
-    /// Dials a peer by hand. Discovery usually makes this needless.
+    /// Dials a peer directly. Discovery usually suffices.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -238,8 +242,9 @@ impl NetworkHandle {
         self.ask(Command::Topics).await
     }
 
-    /// Says that the peers on these topics do not bring what is due. Up to half of each mesh is replaced, and for two minutes up to four new peers
-    /// are sought, for whom others go if there is no room. Each call costs that much, so the caller spaces them.
+    /// Looks for better peers on topics that miss expected messages. Replaces up to half of each mesh, and
+    /// for two minutes seeks up to four new peers, evicting others if there is no room. That is costly, so
+    /// call it sparingly.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -247,7 +252,7 @@ impl NetworkHandle {
         self.send(Command::Seek(topics.into_iter().collect())).await
     }
 
-    /// What the network task did since its start.
+    /// The traffic counters since startup.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -255,8 +260,9 @@ impl NetworkHandle {
         self.ask(Command::Traffic).await
     }
 
-    /// The records of the peers that are kept, from earlier runs too, and of nodes that discovery has met; [`MAX_KNOWN`] at most. A network
-    /// without topics, or one that has withdrawn, still learns of those who turn to its discovery port.
+    /// Returns up to [`MAX_KNOWN`] ENRs: of saved peers, also from earlier runs, and of nodes that discovery
+    /// has met. Without topics, or after withdrawing, we still learn of nodes that contact our discovery
+    /// port.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -264,7 +270,7 @@ impl NetworkHandle {
         self.ask(Command::Known).await
     }
 
-    /// Takes over nodes that another network of ours has met; they are dialled like all that discovery finds.
+    /// Adds ENRs that another of our network instances has found; they are dialled like discovered nodes.
     ///
     /// # Errors
     /// [`CommandError::Stopped`].
@@ -286,13 +292,13 @@ impl NetworkHandle {
         self.peer_id
     }
 
-    /// Where we listen for peers: the configured address with the port that was taken.
+    /// Our listen address: the configured IP with the TCP port that was bound.
     #[must_use]
     pub fn address(&self) -> Multiaddr {
         self.address.clone()
     }
 
-    /// The subnets that the node's record states.
+    /// The subnets that our ENR advertises.
     #[must_use]
     pub fn subnets(&self) -> SubnetBits {
         let record = self.local_enr().parse().ok();
@@ -311,13 +317,13 @@ impl NetworkHandle {
         self.connected.clone()
     }
 
-    /// Our addresses and how the trusted peers stand; can be waited on.
+    /// Watches our addresses and the status of the trusted peers.
     #[must_use]
     pub fn reach(&self) -> watch::Receiver<Reach> {
         self.reach.clone()
     }
 
-    /// What was dropped, by reason; can be waited on.
+    /// Watches the drop counts, by reason.
     #[must_use]
     pub fn drops(&self) -> watch::Receiver<DropCounts> {
         self.drops.watch()
@@ -343,8 +349,8 @@ impl NetworkHandle {
 
 /// Waits for the answer to a request in `queue`; `None` if the network task ends first.
 ///
-/// Waiting for `answer` alone could last for ever: a request that arrives while the task drops its receiver stays in the queue, with
-/// its reply channel open, for as long as a handle exists.
+/// Waiting for `answer` alone could last for ever: a request that arrives while the task drops its receiver
+/// stays in the queue, with its reply channel open, for as long as a handle exists.
 async fn answer_or_stop<T, R>(mut answer: oneshot::Receiver<T>, queue: &mpsc::Sender<R>) -> Option<T> {
     tokio::select! {
         biased;

@@ -1,6 +1,8 @@
-//! The network key: one secp256k1 secret that is the node's peer id, noise identity, ENR signature and handshake signature.
+//! The network key: one secp256k1 secret that is the node's peer id, noise identity, ENR signature and
+//! handshake signature.
 //!
-//! It is unrelated to the operator's RSA key. Files are the caller's business: this module takes and returns 32 bytes.
+//! It is unrelated to the operator's RSA key. The caller handles files: this module takes and returns 32
+//! bytes.
 
 use enr::{CombinedKey, EnrKey, NodeId};
 use libp2p::PeerId;
@@ -27,10 +29,10 @@ impl NetworkKey {
         Self { secret: Zeroizing::new(secp256k1::SecretKey::generate().to_bytes()) }
     }
 
-    /// Takes a key over.
+    /// Validates a key.
     ///
     /// # Errors
-    /// [`KeyError::OutOfRange`] if the bytes are no scalar of the curve.
+    /// [`KeyError::OutOfRange`] if the bytes are not a secp256k1 scalar.
     pub fn from_bytes(bytes: [u8; 32]) -> Result<Self, KeyError> {
         let secret = Zeroizing::new(bytes);
         let mut copy = Zeroizing::new(*secret);
@@ -47,7 +49,7 @@ impl NetworkKey {
     /// The libp2p identity, `16Uiu2HA...`: identity multihash of the protobuf-encoded compressed point.
     ///
     /// # Errors
-    /// [`KeyError::OutOfRange`], which a constructed key cannot give.
+    /// [`KeyError::OutOfRange`], which cannot occur for a valid key.
     pub fn peer_id(&self) -> Result<PeerId, KeyError> {
         Ok(self.keypair()?.public().to_peer_id())
     }
@@ -55,7 +57,7 @@ impl NetworkKey {
     /// The discv5 node id: keccak256 of the uncompressed point.
     ///
     /// # Errors
-    /// [`KeyError::OutOfRange`], which a constructed key cannot give.
+    /// [`KeyError::OutOfRange`], which cannot occur for a valid key.
     pub fn node_id(&self) -> Result<[u8; 32], KeyError> {
         Ok(NodeId::from(self.enr_key()?.public()).raw())
     }

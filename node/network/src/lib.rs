@@ -1,14 +1,14 @@
-//! Moves bytes among operators: discovery, handshake, gossip, scores.
+//! The P2P network: discovery, handshake, gossip, peer scoring.
 //!
-//! [`Network::start`] listens on TCP (noise, yamux), joins discv5 under the network's own protocol id and dials what it finds.
-//! A peer tells its network and subnets in a signed handshake and stays if they are ours. From then on messages travel by
-//! gossipsub, one topic per subnet: what comes in is handed up as [`NetworkEvent::Message`] with a [`Receipt`], and is relayed only
-//! after [`NetworkHandle::verdict`] accepted it. This crate knows no validation rule of the messages; it knows who forwarded what,
-//! and keeps the score.
+//! [`Network::start`] listens on TCP (noise, yamux), joins discv5 under the network's own protocol ID and
+//! dials the nodes it finds. A peer states its network and subnets in a signed handshake and stays if they
+//! match ours. Messages then travel by gossipsub, one topic per subnet: each arrives as a
+//! [`NetworkEvent::Message`] with a [`Receipt`], and is relayed only after [`NetworkHandle::verdict`] accepts
+//! it. This crate does not validate messages; it tracks who forwarded each, and scores the peers.
 //!
-//! Reading order: [`Network`] and its configuration, the handle and the events; `service`, its task, on a thread of its own; `gossip`, `handshake`,
-//! `peers`, `discovery`, `reach` and `record`, the parts it is made of. Where the wire differs from the Go node:
-//! `node/decisions/0015-gossip-wire.md`.
+//! Reading order: [`Network`] and its configuration, the handle and the events; `service`, its task, on a
+//! thread of its own; then its parts: `gossip`, `handshake`, `peers`, `discovery`, `reach` and `record`.
+//! Where the wire differs from the Go node: `node/decisions/0015-gossip-wire.md`.
 
 mod address;
 #[cfg(any(test, feature = "strangers"))]

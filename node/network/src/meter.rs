@@ -10,17 +10,17 @@ use futures::{AsyncRead, AsyncWrite};
 static RECEIVED: AtomicU64 = AtomicU64::new(0);
 static SENT: AtomicU64 = AtomicU64::new(0);
 
-/// Bytes that this process has exchanged with peers over TCP. Packet headers and discovery are not in it.
+/// Bytes that this process has exchanged with peers over TCP, without packet headers and discovery.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Transferred {
-    /// From them.
+    /// From peers
     pub received: u64,
-    /// To them.
+    /// To peers
     pub sent: u64,
 }
 
 impl Transferred {
-    /// Since the process began.
+    /// Totals since startup.
     #[must_use]
     pub fn so_far() -> Self {
         Self { received: RECEIVED.load(Ordering::Relaxed), sent: SENT.load(Ordering::Relaxed) }

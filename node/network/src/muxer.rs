@@ -21,7 +21,7 @@ pub(crate) struct SpawnedMuxer {
     inbound: mpsc::Receiver<SubstreamBox>,
     /// Yamux does not send for a new outbound stream until it has been polled again.
     stream_opened: Arc<Notify>,
-    /// Ends with the error that ended the connection.
+    /// Yields the error that ended the connection.
     task: AbortOnDropHandle<io::Error>,
     is_running: Weak<()>,
 }

@@ -1,9 +1,10 @@
-//! Protobuf's fields, read without allocating, and written.
+//! Allocation-free protobuf parsing, and encoding.
 //!
-//! Go peers pass on fields that they do not know, so whatever one of their decoders takes must be read here, with the same result:
-//! gogo's in the Go node, Google's in newer versions of go-libp2p-pubsub. `node/decisions/0148-what-go-accepts.md` has their differences.
+//! Go peers relay unknown fields, so any input that one of their decoders accepts must parse here, with the
+//! same result: gogo's in the Go node, Google's in newer versions of go-libp2p-pubsub.
+//! `node/decisions/0148-what-go-accepts.md` has their differences.
 
-/// The longest number, in bytes.
+/// Max bytes of a varint.
 pub(crate) const MAX_VARINT: usize = 10;
 
 /// Wire types.
@@ -16,12 +17,12 @@ mod kind {
     pub const FIXED_32: u64 = 5;
 }
 
-/// Bytes that are no protobuf message, or too many.
+/// The protobuf is invalid or too large.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("malformed or oversized protobuf")]
 pub(crate) struct Malformed;
 
-/// A number and what follows it; none if it is not complete. Bits beyond the 64th are lost.
+/// Parses a varint and returns the rest too; `None` if incomplete. Bits beyond 64 are lost.
 pub(crate) fn varint(bytes: &[u8]) -> Option<(u64, &[u8])> {
     let mut number = 0;
     for (place, byte) in bytes.iter().take(MAX_VARINT).enumerate() {
@@ -37,11 +38,11 @@ pub(crate) fn varint(bytes: &[u8]) -> Option<(u64, &[u8])> {
 pub(crate) enum Value<'a> {
     Number(u64),
     Bytes(&'a [u8]),
-    /// Of fixed width, or a group. Nothing that we read has either.
+    /// Fixed-width or a group; no field that we use is either.
     Other,
 }
 
-/// A value that is no group, and what follows it.
+/// Splits off a value that is not a group.
 fn flat_value(kind: u64, bytes: &[u8]) -> Option<(Value<'_>, &[u8])> {
     Some(match kind {
         kind::NUMBER => varint(bytes).map(|(number, rest)| (Value::Number(number), rest))?,
@@ -56,7 +57,7 @@ fn flat_value(kind: u64, bytes: &[u8]) -> Option<(Value<'_>, &[u8])> {
     })
 }
 
-/// What follows a group that has begun. Like gogo this counts levels, without a limit, and looks at no field number.
+/// Skips the rest of a group. Like gogo, counts nesting levels without a limit, and ignores field numbers.
 fn after_group(mut bytes: &[u8]) -> Option<&[u8]> {
     let mut depth = 1_usize;
     while depth > 0 {
@@ -71,11 +72,11 @@ fn after_group(mut bytes: &[u8]) -> Option<&[u8]> {
     Some(bytes)
 }
 
-/// The fields of a message with their numbers, up to the first fault.
+/// Yields a message's fields and numbers, up to the first error.
 pub(crate) fn fields(mut bytes: &[u8]) -> impl Iterator<Item = Result<(u64, Value<'_>), Malformed>> {
     fn next(bytes: &[u8]) -> Option<((u64, Value<'_>), &[u8])> {
         let (key, rest) = varint(bytes)?;
-        // gogo cuts the number to 32 bits, and refuses it unless those are a positive one.
+        // gogo truncates the field number to 32 bits, and requires it to be positive.
         let number = Some((key >> 3) & u64::from(u32::MAX)).filter(|number| (1..1 << 31).contains(number))?;
         let (value, rest) = match key & 7 {
             kind::GROUP => (Value::Other, after_group(rest)?),
@@ -93,7 +94,8 @@ pub(crate) fn fields(mut bytes: &[u8]) -> impl Iterator<Item = Result<(u64, Valu
     })
 }
 
-/// The first five fields of a small message. Of a repeated one the last counts; one of another wire type is an unknown field.
+/// Fields 1 to 5 of a small message. The last of a repeated field wins; one with another wire type counts as
+/// unknown.
 #[derive(Default)]
 pub(crate) struct Record<'a> {
     bytes: [Option<&'a [u8]>; 6],
@@ -107,7 +109,7 @@ impl<'a> Record<'a> {
         Ok(record)
     }
 
-    /// Reads more fields: a message within another may come in several pieces.
+    /// Parses more fields: a nested message may come in several pieces.
     pub(crate) fn merge(&mut self, bytes: &'a [u8]) -> Result<(), Malformed> {
         fn set<T>(places: &mut [Option<T>], number: u64, value: T) {
             if let Some(place) = usize::try_from(number).ok().and_then(|number| places.get_mut(number)) {
@@ -146,7 +148,7 @@ pub(crate) fn put_number(out: &mut Vec<u8>, number: u64, value: u64) {
     put_varint(out, value);
 }
 
-/// Begins a field of so many bytes.
+/// Writes a bytes field's header.
 pub(crate) fn put_head(out: &mut Vec<u8>, number: u64, length: usize) {
     put_varint(out, number << 3 | kind::BYTES);
     put_varint(out, length as u64);

@@ -1,11 +1,12 @@
-//! The node record (ENR): how a node is found, and what it says of itself before anyone connects.
+//! The node record (ENR): a node's addresses and SSV metadata, known before anyone connects.
 //!
-//! Besides the standard entries it carries `ssv` (true), `domaintype` and `next_domaintype` (4 bytes) and `subnets` (16 bytes).
-//! The next domain is that of the next scheduled fork; with none scheduled, as on every public network, it is the current one, as
-//! the Go node publishes it. After a fork the Go node keeps the old domain in `domaintype` and has the one in force in `next_domaintype`, so a
-//! peer's record may have ours in either. We write it into both, which the Go node and Anchor accept.
-//! Source: ssv `network/records/entries.go`.
-//! Our own addition is `tmp` (true), in the record of a name that is used for one search alone; other clients ignore it.
+//! Besides the standard entries it carries `ssv` (true), `domaintype` and `next_domaintype` (4 bytes) and
+//! `subnets` (16 bytes). The next domain is that of the next scheduled fork; with none scheduled, as on every
+//! public network, it is the current one, as the Go node publishes it. After a fork the Go node keeps the old
+//! domain in `domaintype` and has the active one in `next_domaintype`, so a peer's record may have ours in
+//! either. We write it into both, which the Go node and Anchor accept. Source: ssv
+//! `network/records/entries.go`. Our own addition is `tmp` (true), in the ENR of a temporary identity used
+//! for one search; other clients ignore it.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -26,12 +27,12 @@ pub(crate) const NEXT_DOMAIN: &str = "next_domaintype";
 pub(crate) const SUBNETS: &str = "subnets";
 pub(crate) const TEMPORARY: &str = "tmp";
 
-/// The domains that a record states.
+/// The domain types in an ENR.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordDomains {
-    /// That of the fork in force.
+    /// The active fork's domain.
     pub current: DomainType,
-    /// That of the next scheduled fork; the current one again if none is.
+    /// The next scheduled fork's domain, or else the current one.
     pub next: DomainType,
 }
 
@@ -42,10 +43,10 @@ impl From<DomainType> for RecordDomains {
     }
 }
 
-/// What goes into a record.
+/// The content of an ENR.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordContent {
-    /// The address others reach us at; none if discovery shall find it out.
+    /// Our external IP address; `None` if discovery is to find it out.
     pub address: Option<IpAddr>,
     /// libp2p port.
     pub tcp_port: u16,
@@ -59,7 +60,7 @@ pub struct RecordContent {
     pub sequence: u64,
 }
 
-/// Why there is no record.
+/// An ENR build error.
 #[derive(Debug, thiserror::Error)]
 pub enum RecordError {
     /// The key is unusable.
@@ -87,17 +88,18 @@ impl RecordContent {
     }
 }
 
-/// Where others reach us in one family.
+/// Our public address in one IP family.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Endpoint {
     pub family: Family,
-    /// None if peers or the router shall tell it.
+    /// `None` if learned from peers or by UPnP.
     pub host: Option<Host>,
     pub tcp_port: u16,
     pub udp_port: u16,
 }
 
-/// Our record. It has the ports of an address that is not known yet, too: whoever learns the address does not know the TCP port.
+/// Builds our ENR. It has the ports even of a still unknown address, since learning the address does not
+/// reveal the TCP port.
 pub(crate) fn build(
     key: &CombinedKey,
     endpoints: &[Endpoint],
@@ -125,7 +127,7 @@ pub(crate) fn build(
         .map_err(RecordError::Build)
 }
 
-/// The protocol's entries of somebody's record.
+/// The SSV entries of a node's ENR.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Entries {
     pub ssv: bool,
@@ -153,7 +155,7 @@ pub(crate) fn entries(enr: &Enr) -> Entries {
     }
 }
 
-/// Whether the node says that it will not come back under this name.
+/// Whether the ENR is flagged as a temporary identity.
 pub(crate) fn is_temporary(enr: &Enr) -> bool {
     matches!(enr.get_decodable::<bool>(TEMPORARY), Some(Ok(true)))
 }
@@ -169,18 +171,19 @@ pub(crate) fn peer_id(enr: &Enr) -> Option<PeerId> {
     }
 }
 
-/// Where a node listens, IPv4 first. Without `tcp6` the port of `tcp` holds for both (EIP-778), which is all that the Go node writes.
+/// A node's TCP addresses, IPv4 first. Without `tcp6`, the `tcp` port serves both (EIP-778); the Go node
+/// writes only `tcp`.
 pub(crate) fn tcp_sockets(enr: &Enr) -> impl Iterator<Item = SocketAddr> + use<> {
     let v4 = enr.ip4().zip(enr.tcp4()).map(SocketAddr::from);
     let v6 = enr.ip6().and_then(|ip| match ip.to_canonical() {
-        // Go takes an IPv4 address in IPv6's form for what it is.
+        // Go treats an IPv4-mapped IPv6 address as IPv4.
         ip @ IpAddr::V4(_) => Some(SocketAddr::new(ip, enr.tcp4()?)),
         ip @ IpAddr::V6(_) => Some(SocketAddr::new(ip, enr.tcp6().or_else(|| enr.tcp4())?)),
     });
     v4.into_iter().chain(v6)
 }
 
-/// Where to dial, as `/ip4|ip6/<ip>/tcp/<port>`, beginning with this family.
+/// Addresses to dial, as `/ip4|ip6/<ip>/tcp/<port>`, `first` family first.
 pub(crate) fn tcp_addresses(enr: &Enr, first: Family) -> Vec<Multiaddr> {
     let mut sockets: Vec<_> = tcp_sockets(enr).collect();
     sockets.sort_by_key(|socket| Family::of(socket.ip()) != first);

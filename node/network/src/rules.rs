@@ -1,4 +1,4 @@
-//! What the wire needs of the network's rules, computed once at the start.
+//! The network rules that the P2P layer needs, computed once at startup.
 
 use std::time::Duration;
 
@@ -20,8 +20,8 @@ pub(crate) struct WireRules {
     pub epoch: Duration,
     /// Peers that may share an address before they are penalised; none = not scored.
     pub ip_limit: Option<u32>,
-    /// Connections an address may open in a burst; none = a network on one machine: no limit on inbound connections at all,
-    /// nor on what a peer may bring.
+    /// Max burst of connections per IP address. `None`, for a one-machine network, turns off all inbound
+    /// connection and message rate limits.
     pub inbound_capacity: Option<u32>,
 }
 
@@ -36,10 +36,10 @@ impl WireRules {
             protocol_id: rules.discovery_protocol_id,
             bootnodes: rules.bootnodes.clone(),
             chain: ChainSize {
-                slots_per_epoch: float(rules.slots_per_epoch()),
+                slots_per_epoch: count_to_f64(rules.slots_per_epoch()),
                 epoch_seconds: epoch.as_secs_f64(),
-                sync_committee_size: float(rules.preset.sync_committee_size()),
-                total_validators: float(rules.total_ethereum_validators),
+                sync_committee_size: count_to_f64(rules.preset.sync_committee_size()),
+                total_validators: count_to_f64(rules.total_ethereum_validators),
             },
             epoch,
             ip_limit: limit(rules.peers.ip_colocation_limit),
@@ -47,7 +47,8 @@ impl WireRules {
         }
     }
 
-    /// Whether a network id is that of another fork of this network: a node that is late or early for a fork, not a stranger.
+    /// Whether a network ID is that of another fork of our network: a node that is late or early for a fork,
+    /// not foreign.
     pub(crate) fn is_of_another_fork(&self, id: &str, fork: DomainType) -> bool {
         self.forks.rows().iter().any(|row| row.domain != fork && network_id(row.domain) == id)
     }
@@ -57,7 +58,7 @@ impl WireRules {
         self.forks.rows().iter().any(|row| row.domain == domain)
     }
 
-    /// What the record states while a fork is in force; none if the network has no such fork.
+    /// The domains for our ENR during `fork`; `None` if the network has no such fork.
     pub(crate) fn domains(&self, fork: SsvFork) -> Option<RecordDomains> {
         let current = self.forks.domain(fork)?;
         let scheduled = |row: &&ForkRow| row.fork > fork && row.epoch != Epoch::FAR_FUTURE;
@@ -68,7 +69,7 @@ impl WireRules {
 }
 
 /// A count as a float; counts of this protocol are far below 2^32, larger ones saturate.
-fn float(count: u64) -> f64 {
+fn count_to_f64(count: u64) -> f64 {
     f64::from(u32::try_from(count).unwrap_or(u32::MAX))
 }
 

@@ -1,4 +1,4 @@
-//! The start: listen, write our record, start discovery, spawn the task.
+//! Startup: listens, builds our ENR, starts discovery, spawns the task.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -31,10 +31,10 @@ use crate::reach::upnp::{Forwarding, Mapping};
 use crate::reach::{Reach, sockets};
 use crate::record::{self, Endpoint, RecordDomains, RecordError, tcp_multiaddr};
 use crate::rules::WireRules;
-use crate::service::{Identity, Outside, Parts, Ports, Service, limits};
+use crate::service::{Channels, ExternalAddresses, Identity, Parts, Service, limits};
 use crate::subnets::SubnetBits;
 
-/// The network of operators.
+/// Starts the P2P network.
 #[derive(Debug)]
 pub struct Network;
 
@@ -42,7 +42,7 @@ impl Network {
     /// Starts the network task. It runs until [`NetworkHandle::shutdown`], or until all handles are dropped.
     ///
     /// # Errors
-    /// [`StartError`]: a port that is taken, a bootnode that is none, an unusable key.
+    /// [`StartError`]: a port in use, an invalid bootnode, an unusable key.
     pub async fn start(
         config: NetworkConfig,
         rules: Arc<NetworkRules>,
@@ -52,7 +52,7 @@ impl Network {
         let key = config.key.keypair()?;
         let peer_id = key.public().to_peer_id();
         let drops = Arc::<Drops>::default();
-        let bootnodes = bootnodes(&config.bootnodes, &rules.bootnodes)?;
+        let bootnodes = parse_bootnodes(&config.bootnodes, &rules.bootnodes)?;
         let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let router = SharedRouter::new(Router::new(peer_id, &rules, events.clone(), drops.clone()));
         let (file, kept) = kept_peers(&config, &rules, &router).await;
@@ -63,7 +63,7 @@ impl Network {
             key.clone(),
             &behaviour::Parts {
                 rules: &rules,
-                agent: agent(&config.version),
+                agent: agent_string(&config.version),
                 limits: limits(config.max_peers, rules.inbound_capacity.is_some()),
                 drops: drops.clone(),
                 router: router.clone(),
@@ -79,8 +79,8 @@ impl Network {
             endpoints.push(second_endpoint(&config, &second));
             sockets.push(second.socket);
         }
-        let discovery = discover(&config, &rules, domains, &endpoints, sockets, &bootnodes).await?;
-        // On the caller's runtime: reading what a router says must not hold up gossip.
+        let discovery = start_discovery(&config, &rules, domains, &endpoints, sockets, &bootnodes).await?;
+        // On the caller's runtime: parsing UPnP responses must not delay gossip.
         let forwarding = config.upnp.map(|upnp| Forwarding::start(upnp, config.listen, wanted));
 
         let record = discovery.record().to_base64();
@@ -97,7 +97,7 @@ impl Network {
             discovery,
             rules,
             identity: Identity { key, peer_id, version: config.version, domains },
-            ports: Ports {
+            ports: Channels {
                 publications: publication_queue,
                 commands: command_queue,
                 accepted: accepted_queue,
@@ -111,7 +111,7 @@ impl Network {
             file,
             trusted,
             names: Names::new(config.resolver),
-            outside: Outside::new(endpoints, forwarding),
+            outside: ExternalAddresses::new(endpoints, forwarding),
             family: Family::of(config.listen),
             is_temporary: config.is_temporary,
             max_peers: config.max_peers,
@@ -120,8 +120,8 @@ impl Network {
         });
         service.dial_bootnodes(&bootnodes);
         service.meet_kept();
-        service.tell_reach();
-        let runtime = run_apart(Box::new(service)).await.map_err(StartError::Thread)?;
+        service.report_reach();
+        let runtime = spawn_on_own_thread(Box::new(service)).await.map_err(StartError::Thread)?;
         let handle = NetworkHandle {
             peer_id,
             address: tcp_multiaddr(config.listen, tcp_port),
@@ -138,9 +138,9 @@ impl Network {
     }
 }
 
-/// Runs the task and all connections on one thread of their own. Gossip then never waits in a queue with the caller's tasks, nor they with it, and
-/// a message passes from socket to socket without waking another core.
-async fn run_apart(service: Box<Service>) -> std::io::Result<tokio::runtime::Handle> {
+/// Runs the task and all connections on a dedicated thread. Gossip and the caller's tasks then never queue
+/// behind each other, and a message passes from socket to socket without waking another core.
+async fn spawn_on_own_thread(service: Box<Service>) -> std::io::Result<tokio::runtime::Handle> {
     let (started, outcome) = oneshot::channel();
     let run = move || match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => {
@@ -153,20 +153,20 @@ async fn run_apart(service: Box<Service>) -> std::io::Result<tokio::runtime::Han
     outcome.await.map_err(std::io::Error::other)?
 }
 
-/// `SSV-Node:<version>` is what the Go node says; the form is kept, the name is ours.
-fn agent(version: &str) -> String {
+/// Our identify agent string, in the form of the Go node's `SSV-Node:<version>`.
+fn agent_string(version: &str) -> String {
     version.replace('/', ":")
 }
 
-/// Reads the bootnodes as a start does, and counts them.
+/// Parses the bootnodes as at startup; returns how many.
 ///
 /// # Errors
 /// [`StartError::Bootnode`]
 pub fn count_bootnodes(configured: &[String], of_rules: &[String]) -> Result<usize, StartError> {
-    bootnodes(configured, of_rules).map(|records| records.len())
+    parse_bootnodes(configured, of_rules).map(|records| records.len())
 }
 
-fn bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, StartError> {
+fn parse_bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, StartError> {
     configured
         .iter()
         .chain(of_rules)
@@ -179,7 +179,7 @@ fn bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, Sta
         .collect()
 }
 
-/// The peers of earlier runs. One whose record is of another fork is kept too: discovery fetches its new one.
+/// Loads the saved peers, even those on another fork: discovery fetches their new ENRs.
 async fn kept_peers(
     config: &NetworkConfig,
     rules: &WireRules,
@@ -211,7 +211,7 @@ impl Listening {
     }
 }
 
-/// Listens on TCP and gives the port.
+/// Listens on TCP; returns the port.
 async fn listen(swarm: &mut Swarm<Behaviour>, address: SocketAddr) -> Result<u16, StartError> {
     sockets::probe_tcp(address).map_err(|source| StartError::Listen { address, source })?;
     let listener =
@@ -219,7 +219,8 @@ async fn listen(swarm: &mut Swarm<Behaviour>, address: SocketAddr) -> Result<u16
             TransportError::Other(source) => StartError::Listen { address, source },
             reason @ TransportError::MultiaddrNotSupported(_) => StartError::Unsupported { address, reason },
         })?;
-    // No event comes while no interface has an address of the family, and waiting would swallow those of peers that dial us already.
+    // Do not await an event: none comes while no interface has an IP of this family, and waiting would lose
+    // inbound peers' events.
     if address.port() != 0 {
         return Ok(address.port());
     }
@@ -241,12 +242,12 @@ fn tcp_port(address: &Multiaddr) -> Option<u16> {
     address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
 }
 
-/// Whether peers' votes say where we are. The library counts them for both families or for none.
+/// Whether we learn our address from peers' votes. discv5 counts both IP families or none.
 const fn learns_address(config: &NetworkConfig) -> bool {
     config.external_address.is_none() && config.external_address_ipv6.is_none()
 }
 
-/// What our record says of the first address.
+/// Our ENR's endpoint for `config.listen`.
 fn first_endpoint(config: &NetworkConfig, listening: &Listening) -> Endpoint {
     let host = config.external_address.clone();
     Endpoint {
@@ -257,7 +258,7 @@ fn first_endpoint(config: &NetworkConfig, listening: &Listening) -> Endpoint {
     }
 }
 
-/// The same of the second one. IPv6 has no NAT as a rule, so it is reached where it listens.
+/// Our ENR's endpoint for `listen_ipv6`. IPv6 rarely has NAT, so that is the default.
 fn second_endpoint(config: &NetworkConfig, listening: &Listening) -> Endpoint {
     let own = Some(listening.ip).filter(|ip| !ip.is_unspecified()).map(Host::Ip);
     Endpoint {
@@ -275,7 +276,7 @@ fn mappings(outer: &Endpoint, inner: &Listening) -> [Mapping; 2] {
     ]
 }
 
-async fn discover(
+async fn start_discovery(
     config: &NetworkConfig,
     rules: &WireRules,
     domains: RecordDomains,
@@ -284,7 +285,7 @@ async fn discover(
     bootnodes: &[Enr],
 ) -> Result<Discovery, StartError> {
     let key = config.key.enr_key()?;
-    let mut record = record::build(&key, endpoints, domains, SubnetBits::default(), sequence())?;
+    let mut record = record::build(&key, endpoints, domains, SubnetBits::default(), enr_sequence())?;
     if config.is_temporary {
         record.insert(record::TEMPORARY, &true, &key).map_err(RecordError::Build)?;
     }
@@ -300,8 +301,8 @@ async fn discover(
     Ok(Discovery::start(options).await?)
 }
 
-/// Milliseconds since 1970: a record written after a restart replaces the one from before it, without a file.
-fn sequence() -> u64 {
+/// The ENR sequence number: Unix milliseconds, so it grows across restarts without needing a file.
+fn enr_sequence() -> u64 {
     common::time::unix_millis()
 }
 
@@ -321,12 +322,12 @@ mod tests {
         }
         .sign(&crate::key::NetworkKey::generate())
         .unwrap();
-        let error = bootnodes(&[good], &["enr:nonsense".into()]).unwrap_err();
+        let error = parse_bootnodes(&[good], &["enr:nonsense".into()]).unwrap_err();
         assert!(error.to_string().starts_with("bootnode 2 is not an ENR"), "{error}");
     }
 
     #[test]
     fn the_agent_has_the_form_of_the_network() {
-        assert_eq!(agent("capstan/v0.1.0"), "capstan:v0.1.0");
+        assert_eq!(agent_string("capstan/v0.1.0"), "capstan:v0.1.0");
     }
 }

@@ -1,6 +1,7 @@
-//! The decoders of this crate that a stranger reaches, for the fuzz targets: the crate shows them with the feature `strangers` alone.
+//! Exposes the decoders that see untrusted input to the fuzz targets. Built only with the feature
+//! `strangers`.
 //!
-//! libp2p and discv5 decode before them what is theirs (noise, yamux, packets).
+//! libp2p and discv5 decode their own layers (noise, yamux, packets) first.
 
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -17,7 +18,7 @@ use crate::record::{self, DOMAIN, NEXT_DOMAIN, SSV, SUBNETS};
 use crate::rules::WireRules;
 use crate::{Multiaddr, NetworkEvent, PeerId, SubnetBits, Topic, Urgency, Verdict};
 
-/// Reads the payload of a handshake; what was understood, written anew.
+/// Parses a handshake's payload, and encodes the result again.
 #[must_use]
 pub fn node_info(payload: &[u8]) -> Option<Vec<u8>> {
     NodeInfo::decode(payload).ok()?.encode().ok()
@@ -35,22 +36,22 @@ pub fn sealed(payload: Vec<u8>) -> Option<Vec<u8>> {
     envelope::seal_payload(&fixed_key()?.keypair().ok()?, payload).ok()
 }
 
-/// What is read off a node record.
+/// The entries parsed from an ENR.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReadRecord {
-    /// Whether it says that it is of this protocol.
+    /// Whether it has the `ssv` entry set.
     pub ssv: bool,
     /// Its domain.
     pub domain: Option<DomainType>,
     /// Its subnets.
     pub subnets: Option<SubnetBits>,
-    /// The peer behind it.
+    /// Its peer ID.
     pub peer: Option<PeerId>,
     /// Where to dial it.
     pub address: Option<Multiaddr>,
 }
 
-/// Reads a record, `enr:...`.
+/// Parses an ENR, `enr:...`.
 #[must_use]
 pub fn record(text: &str) -> Option<ReadRecord> {
     let enr: discv5::Enr = text.parse().ok()?;
@@ -79,7 +80,7 @@ pub fn gossip_stream(author: Option<PeerId>, signature: Option<&[u8]>, data: &[u
     [wire::subscribe(["ssv.v2.0"], true), message.frame().0, control[0].frame(), control[1].frame()].concat()
 }
 
-/// The data of the messages that come up from a peer's gossip stream, at a node on that topic.
+/// Feeds a gossip stream to a router on that topic; returns the delivered messages' data.
 #[must_use]
 pub fn gossip(stream: &[u8]) -> Option<Vec<Vec<u8>>> {
     static RULES: LazyLock<Option<WireRules>> =
@@ -90,10 +91,10 @@ pub fn gossip(stream: &[u8]) -> Option<Vec<Vec<u8>>> {
     router.join(Topic { fork: SsvFork::Alan, subnet: SubnetId::new(0)? }, now);
     router.add_peer(peer, false, None, now);
     router.pongs.note(peer, Duration::ZERO, now);
-    // What came before a fault counts.
+    // Messages before an error count.
     let _ = router.receive(&peer, stream, now);
     while let Ok(NetworkEvent::Message(message)) = handed_up.try_recv() {
-        router.judged(&message.receipt, Verdict::Accept, Urgency::Now, now);
+        router.apply_verdict(&message.receipt, Verdict::Accept, Urgency::Now, now);
         data.push(message.data.to_vec());
     }
     router.heartbeat(now);

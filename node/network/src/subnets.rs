@@ -1,4 +1,4 @@
-//! The 128-bit subnet vector, in the one layout that record, handshake and configuration share.
+//! The 128-bit subnet vector, in the layout that the ENR, handshake and configuration share.
 //!
 //! Bit `i` lives in byte `i / 8` under the mask `1 << (i % 8)`. Source: ssv `network/commons/subnets.go`.
 
@@ -21,7 +21,8 @@ pub(crate) fn all() -> impl Iterator<Item = SubnetId> {
 }
 
 impl SubnetBits {
-    /// From the bytes of a record: missing ones read as zero, surplus ones are ignored (ssv `network/commons/subnets.go`).
+    /// Parses the bytes of an ENR: missing ones read as zero, extra ones are ignored (ssv
+    /// `network/commons/subnets.go`).
     #[must_use]
     pub fn from_wire(bytes: &[u8]) -> Self {
         let mut bits = Self::default();
@@ -29,7 +30,7 @@ impl SubnetBits {
         bits
     }
 
-    /// From the handshake: exactly 32 hex characters, in either case, without prefix.
+    /// Parses the handshake's form: exactly 32 hex digits, in either case, no prefix.
     ///
     /// # Errors
     /// [`SubnetBitsError`] for any other length or character.
@@ -39,7 +40,7 @@ impl SubnetBits {
         Ok(bits)
     }
 
-    /// The 16 bytes of a record.
+    /// The 16 bytes for an ENR.
     #[must_use]
     pub const fn to_wire(self) -> [u8; 16] {
         self.0

@@ -1,7 +1,7 @@
 //! Topics: one per subnet and fork, known by name on the wire.
 //!
-//! Alan `ssv.v2.<subnet>` on every network, Boole `/ssv/<network>/boole/<subnet>`. The names come from the rules; this module keeps
-//! the map in both directions.
+//! Alan `ssv.v2.<subnet>` on every network, Boole `/ssv/<network>/boole/<subnet>`. The names come from the
+//! rules; this module keeps the map in both directions.
 
 use std::collections::HashMap;
 
@@ -33,12 +33,12 @@ impl TopicNames {
         names
     }
 
-    /// None if the network has no such topic.
+    /// A topic's wire name, if it has one.
     pub(crate) fn wire(&self, topic: Topic) -> Option<&str> {
         self.by_topic.get(&topic).map(String::as_str)
     }
 
-    /// Of a topic that is known to be the network's.
+    /// A topic's wire name; empty if it is unknown.
     pub(crate) fn name(&self, topic: Topic) -> &str {
         self.wire(topic).unwrap_or_default()
     }

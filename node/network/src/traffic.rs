@@ -1,13 +1,13 @@
-//! Counts of what the network task did since its start, for metrics.
+//! The network task's counters since startup, for metrics.
 
 use crate::DisconnectReason;
 
-/// A count by who opened the connection.
+/// Counts by connection direction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ByDirection {
-    /// The peer did.
+    /// Inbound.
     pub inbound: u64,
-    /// This node did.
+    /// Outbound.
     pub outbound: u64,
 }
 
@@ -20,14 +20,14 @@ impl ByDirection {
     }
 }
 
-/// What the network task did since its start.
+/// The network task's counters since startup.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Traffic {
     /// Peers that finished the handshake.
     pub connected: ByDirection,
-    /// Of those, peers that left again.
+    /// Handshaken peers that then left.
     pub disconnected: ByDirection,
-    /// Peers that left, or were sent away, before that.
+    /// Peers gone before finishing the handshake.
     pub refused: ByDirection,
     /// Node records that became candidates for dialling.
     pub records_accepted: u64,
@@ -47,7 +47,7 @@ pub struct Traffic {
     pub responses_sent: u64,
     /// Handshakes that peers answered.
     pub responses_received: u64,
-    /// By the reason's index.
+    /// Disconnects by reason.
     pub(crate) partings: [u64; DisconnectReason::ALL.len()],
 }
 

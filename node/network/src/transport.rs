@@ -1,8 +1,9 @@
-//! TCP without delay, noise, yamux; nothing else is offered.
+//! The only transport: TCP with no delay, noise and yamux.
 //!
-//! A connection whose other end takes nothing for a while is cut by the system: the machine is gone, or its program does not
-//! read. Pings keep something under way, so that it is noticed. Without the limit a dead connection whose send buffer is full cannot even be
-//! closed, and its peer, back on another one, is taken for the dead.
+//! The OS closes a connection whose data stays unacknowledged for a while: the peer's machine is gone, or its
+//! program does not read. Pings keep data in flight, so that this is noticed. Without the limit, a dead
+//! connection with a full send buffer cannot even be closed, and its peer is taken for dead even after it
+//! reconnects.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use tracing::debug;
 use crate::meter::Metered;
 use crate::muxer::SpawnedMuxer;
 
-/// How long what was sent may wait for its acknowledgement.
+/// How long sent data may wait for its TCP acknowledgement.
 const UNACKNOWLEDGED: Duration = Duration::from_secs(20);
 /// Streams a peer may have open at once: one per protocol, and some to spare.
 const MAX_STREAMS: usize = 64;
@@ -36,7 +37,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, SpawnedMuxer)>, nois
         .boxed())
 }
 
-/// Sets the limit where the system has it; elsewhere only pings tell that a peer is gone.
+/// Sets `TCP_USER_TIMEOUT` on Linux; elsewhere only pings detect a dead peer.
 fn with_ack_timeout(stream: TcpStream) -> TcpStream {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(&stream.0).set_tcp_user_timeout(Some(UNACKNOWLEDGED)) {

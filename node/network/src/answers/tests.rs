@@ -1,4 +1,5 @@
-//! What Go accepts, replayed without Go. The tests of `scripts/go-peers.d/differ` hold both files against its libraries.
+//! What Go accepts, replayed without Go. The tests of `scripts/go-peers.d/differ` hold both files against its
+//! libraries.
 
 use super::answer;
 use crate::gossip::message_id::of_data;

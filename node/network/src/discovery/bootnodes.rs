@@ -1,4 +1,5 @@
-//! Whether any bootnode answers. Queries do not tell: they go on with other nodes, and a bootnode need not find a place in the table.
+//! Checks that a bootnode responds. Queries do not show that: they work through other nodes, and a bootnode
+//! may not be in the table.
 
 use std::time::Duration;
 
@@ -9,15 +10,15 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-/// Between two checks, and so between two warnings.
+/// Time between checks, and so between warnings.
 const PAUSE: Duration = Duration::from_secs(5 * 60);
-/// Pings to each: one packet may be lost, or its answer read too late.
+/// Pings per bootnode: a packet may be lost, or a pong read too late.
 const TRIES: usize = 3;
 
-/// The nodes to start from.
+/// Bootnodes' ENRs, status.
 pub(super) struct Bootnodes {
     pub records: Vec<Enr>,
-    /// Gives whether one has answered.
+    /// Yields whether any responded.
     pub check: JoinSet<bool>,
     next_check: Instant,
     pub are_silent: bool,
@@ -28,7 +29,7 @@ impl Bootnodes {
         Self { records, check: JoinSet::new(), next_check: Instant::now(), are_silent: false }
     }
 
-    /// Pings them all in the background, if that is due.
+    /// Pings all bootnodes in the background, when due.
     pub(super) fn check_if_due(&mut self, discv5: &Discv5) {
         let now = Instant::now();
         if self.records.is_empty() || !self.check.is_empty() || now < self.next_check {
@@ -49,8 +50,8 @@ impl Bootnodes {
         });
     }
 
-    /// Logs what a check has found.
-    pub(super) fn checked(&mut self, one_answers: bool) {
+    /// Logs the result of a check.
+    pub(super) fn on_checked(&mut self, one_answers: bool) {
         if !one_answers {
             warn!(
                 "no bootnode is reachable; retrying. If the node has no peers, allow UDP through the firewall, or add the ENR \

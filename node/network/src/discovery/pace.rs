@@ -1,23 +1,24 @@
-//! How fast queries follow each other.
+//! The pace of discovery queries.
 
 use std::time::Duration;
 
 use common::Backoff;
 
-/// While subnets lack peers and queries bring nodes that nobody knew.
+/// Query delay while subnets lack peers and new nodes are found.
 const SHORTEST: Duration = Duration::from_secs(5);
-/// While subnets have enough peers, and queries still bring such nodes. Also the longest at [`Need::Urgent`].
+/// Query delay while subnets have enough peers but new nodes still appear. Also the max at [`Need::Urgent`].
 const SETTLED: Duration = Duration::from_secs(30);
-/// While nobody new is found: a small network has no more nodes. Each record in each answer costs a signature check, and a newcomer dials us.
+/// Query delay while no new node is found, as on a small network. Each ENR received costs a signature check,
+/// and a new node dials us anyway.
 const LONGEST: Duration = Duration::from_secs(240);
 
-/// What the subnet of ours with the fewest peers needs.
+/// How badly our worst-served subnet needs peers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Need {
     Nobody,
     /// More peers for its mesh.
     More,
-    /// So few are there that a committee may lack its quorum. Behind a router, nobody who comes back can dial us.
+    /// So few peers that a committee may lack its quorum. Behind a NAT, returning peers cannot dial us.
     Urgent,
 }
 
@@ -34,7 +35,8 @@ impl Pace {
         Self { need: Need::Urgent, peers: 0, pauses: Backoff::new(SHORTEST, LONGEST) }
     }
 
-    /// Takes note of the connected peers, and of what our subnets need. Says whether the next query comes sooner now.
+    /// Records the peer count and our subnets' need for peers. Returns whether the next query is now due
+    /// sooner.
     pub(super) fn set(&mut self, need: Need, peers: usize) -> bool {
         let has_lost = peers < self.peers || peers == 0 || need > self.need;
         if need == Need::Nobody && self.pause() < SETTLED {
@@ -44,17 +46,19 @@ impl Pace {
         has_lost && self.hurry()
     }
 
-    /// A node was found that nobody knew, a peer was lost, or our subnets are others. Says whether the next query comes sooner now.
+    /// Resets the delay after a new node, a lost peer or a change of our subnets. Returns whether the next
+    /// query is now due sooner.
     pub(super) fn hurry(&mut self) -> bool {
         let before = self.pause();
         self.pauses = Backoff::new(if self.need == Need::Nobody { SETTLED } else { SHORTEST }, LONGEST);
         self.pause() < before
     }
 
-    /// The pause after the query that has just ended. The next one is twice as long unless somebody new is found.
+    /// Returns the delay after the query that just ended, and doubles the next one unless a new node is
+    /// found.
     pub(super) fn next(&mut self) -> Duration {
         let pause = self.pause();
-        // Whoever is alone goes on asking: its bootnodes may just be starting.
+        // Without peers, do not back off: the bootnodes may just be starting.
         if self.peers > 0 {
             self.pauses.failed();
         }

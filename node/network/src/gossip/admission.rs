@@ -1,9 +1,12 @@
-//! How many messages a peer may bring: no more than an honest one sends. What is refused here was not seen, so another peer may bring it.
+//! Rate-limits each peer's messages. A refused message does not count as seen, so another peer can still
+//! deliver it.
 //!
-//! A peer brings a message once. The whole main network carries 1,783 messages a second on 128 subnets, some 14 on each. A peer may
-//! bring 500 a second and 50 for each topic that we are on: four times what there is on all subnets, forty times what there is on one, should most
-//! of it gather on a few. It may bring that of twenty seconds at once: the backlog of a stalled connection. An honest peer meets neither.
-//! Each message that we accept adds one to every peer's allowance: a stranger's valid messages, however many, are not held against their forwarders.
+//! A peer sends each message once. All of mainnet carries 1,783 messages a second on 128 subnets, about 14 on
+//! each. A peer may send 500 a second plus 50 per topic that we are on: four times the traffic of all
+//! subnets, or forty times that of one, in case it concentrates on a few. The burst is twenty seconds' worth:
+//! the backlog of a stalled connection. An honest peer hits neither limit. Each message that we accept adds
+//! one to every peer's allowance, so a stranger's valid messages, however many, never count against their
+//! forwarders.
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
@@ -12,18 +15,18 @@ use std::time::Instant;
 use libp2p::PeerId;
 use lru::LruCache;
 
-/// Messages a second from one peer, whatever we are on.
-const BASE: u64 = 500;
-/// Messages a second more for each topic that we are on.
+/// Base rate limit per peer, in messages a second.
+const BASE_RATE: u64 = 500;
+/// Extra messages a second for each subscribed topic.
 const PER_TOPIC: u64 = 50;
-/// Seconds whose messages may come at once.
+/// Burst size, in seconds of the rate.
 const BURST_SECONDS: u64 = 20;
-/// Peers remembered, more than can be connected: who comes back finds the allowance as it was.
-const MEMORY: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
-/// Parts of a message's credit, so that what a peer gains in a microsecond is not rounded away.
-const PARTS: u64 = 1_000_000;
+/// Token buckets kept: more than can be connected, so reconnecting does not reset a limit.
+const MAX_BUCKETS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
+/// Credit units per message, so that a microsecond's refill is not rounded away.
+const CREDIT_PER_MESSAGE: u64 = 1_000_000;
 
-/// What a peer may bring while we are on so many topics.
+/// A peer's message rate limit and burst size.
 #[derive(Debug, Clone, Copy)]
 struct Allowance {
     per_second: u64,
@@ -31,74 +34,79 @@ struct Allowance {
 }
 
 impl Allowance {
-    fn on(topics: usize) -> Self {
+    fn for_topics(topics: usize) -> Self {
         let topics = u64::try_from(topics).unwrap_or(u64::MAX);
-        let per_second = BASE.saturating_add(topics.saturating_mul(PER_TOPIC));
+        let per_second = BASE_RATE.saturating_add(topics.saturating_mul(PER_TOPIC));
         Self { per_second, burst: per_second.saturating_mul(BURST_SECONDS) }
     }
 }
 
-/// What is left of a peer's allowance.
+/// A peer's token bucket.
 #[derive(Debug)]
 struct Bucket {
-    /// In parts of a message.
+    /// In message millionths.
     credit: u64,
     since: Instant,
     /// Messages refused since the bucket was full.
     refused: u64,
-    /// The accepted messages that it has been credited with.
+    /// Our count of accepted messages at the last credit.
     accepted: u64,
 }
 
 impl Bucket {
     const fn full(allowance: Allowance, now: Instant) -> Self {
-        Self { credit: allowance.burst.saturating_mul(PARTS), since: now, refused: 0, accepted: 0 }
+        Self {
+            credit: allowance.burst.saturating_mul(CREDIT_PER_MESSAGE),
+            since: now,
+            refused: 0,
+            accepted: 0,
+        }
     }
 
-    /// How many of so many messages may pass.
+    /// Takes up to `wanted` message tokens.
     fn take(&mut self, wanted: u64, allowance: Allowance, now: Instant) -> u64 {
         let micros = now.saturating_duration_since(self.since).as_micros();
         let gained = u64::try_from(micros).unwrap_or(u64::MAX).saturating_mul(allowance.per_second);
-        let full = allowance.burst.saturating_mul(PARTS);
+        let full = allowance.burst.saturating_mul(CREDIT_PER_MESSAGE);
         self.credit = self.credit.saturating_add(gained).min(full);
         self.since = now;
         if self.credit == full {
             self.refused = 0;
         }
-        let taken = wanted.min(self.credit / PARTS);
-        self.credit = self.credit.saturating_sub(taken.saturating_mul(PARTS));
+        let taken = wanted.min(self.credit / CREDIT_PER_MESSAGE);
+        self.credit = self.credit.saturating_sub(taken.saturating_mul(CREDIT_PER_MESSAGE));
         self.refused = self.refused.saturating_add(wanted.saturating_sub(taken));
         taken
     }
 }
 
-/// Decides what gets through.
+/// The per-peer rate limiter.
 pub(crate) struct Admission {
-    /// None where peers are not limited.
+    /// `None` if rate limits are off.
     buckets: Option<LruCache<PeerId, Bucket>>,
-    /// Peers from which a whole burst was refused, without a pause in which they could bring another.
+    /// Peers that had a whole burst of messages refused before their bucket could refill.
     flooding: HashSet<PeerId>,
     accepted: u64,
 }
 
 impl Admission {
-    /// `limited`: whether peers have an allowance.
+    /// `limited`: whether peers are rate-limited.
     pub(crate) fn new(limited: bool) -> Self {
-        Self { buckets: limited.then(|| LruCache::new(MEMORY)), flooding: HashSet::new(), accepted: 0 }
+        Self { buckets: limited.then(|| LruCache::new(MAX_BUCKETS)), flooding: HashSet::new(), accepted: 0 }
     }
 
-    /// A message was valid, so every peer may bring it.
+    /// Credits every peer with one accepted message.
     pub(crate) const fn note_accepted(&mut self) {
         self.accepted += 1;
     }
 
-    /// Whether a peer may bring one more message while we are on so many topics.
+    /// Counts a message against the peer's rate limit; `false` if exceeded.
     pub(crate) fn admits(&mut self, peer: &PeerId, topics: usize, now: Instant) -> bool {
         let Some(buckets) = &mut self.buckets else { return true };
-        let allowance = Allowance::on(topics);
+        let allowance = Allowance::for_topics(topics);
         let bucket = buckets.get_or_insert_mut(*peer, || Bucket::full(allowance, now));
         let earned = self.accepted - std::mem::replace(&mut bucket.accepted, self.accepted);
-        bucket.credit = bucket.credit.saturating_add(earned.saturating_mul(PARTS));
+        bucket.credit = bucket.credit.saturating_add(earned.saturating_mul(CREDIT_PER_MESSAGE));
         let taken = bucket.take(1, allowance, now);
         if bucket.refused >= allowance.burst {
             bucket.refused = 0;
@@ -108,7 +116,7 @@ impl Admission {
     }
 
     /// The peers that flooded us since the last call.
-    pub(crate) fn flooding(&mut self) -> HashSet<PeerId> {
+    pub(crate) fn take_flooding(&mut self) -> HashSet<PeerId> {
         std::mem::take(&mut self.flooding)
     }
 }
@@ -127,7 +135,7 @@ mod tests {
 
     #[test]
     fn a_peer_that_brings_three_times_the_whole_network_for_ever_loses_nothing() {
-        let (mut now, allowance) = (Instant::now(), Allowance::on(128));
+        let (mut now, allowance) = (Instant::now(), Allowance::for_topics(128));
         let mut bucket = Bucket::full(allowance, now);
         for _ in 0..600 {
             // All of a slot at its start.
@@ -138,7 +146,7 @@ mod tests {
         now += Duration::from_secs(60);
         assert_eq!(bucket.take(60 * MAIN_NETWORK, allowance, now), 60 * MAIN_NETWORK);
         // A node on one subnet lets a quarter of the whole network pass on it.
-        assert!(Allowance::on(1).per_second > MAIN_NETWORK / 4);
+        assert!(Allowance::for_topics(1).per_second > MAIN_NETWORK / 4);
     }
 
     #[test]
@@ -156,25 +164,25 @@ mod tests {
     fn a_burst_passes_and_as_much_again_is_a_flood() {
         let mut admission = Admission::new(true);
         let (flooder, other, now) = (PeerId::random(), PeerId::random(), Instant::now());
-        let burst = Allowance::on(1).burst;
+        let burst = Allowance::for_topics(1).burst;
         assert_eq!(admitted(&mut admission, flooder, burst, now), 11_000);
         assert_eq!(admitted(&mut admission, flooder, burst - 1, now), 0);
-        assert!(admission.flooding().is_empty());
+        assert!(admission.take_flooding().is_empty());
         assert_eq!(admitted(&mut admission, flooder, 1, now), 0);
-        assert_eq!(admission.flooding(), HashSet::from([flooder]));
-        assert!(admission.flooding().is_empty());
+        assert_eq!(admission.take_flooding(), HashSet::from([flooder]));
+        assert!(admission.take_flooding().is_empty());
         assert_eq!(admitted(&mut admission, other, burst, now), 11_000);
     }
 
     #[test]
     fn a_pause_forgives_and_a_slow_line_is_no_flood() {
         let mut admission = Admission::new(true);
-        let (peer, mut now, burst) = (PeerId::random(), Instant::now(), Allowance::on(1).burst);
+        let (peer, mut now, burst) = (PeerId::random(), Instant::now(), Allowance::for_topics(1).burst);
         for _ in 0..3 {
             admitted(&mut admission, peer, 2 * burst - 1, now);
             now += Duration::from_secs(BURST_SECONDS);
         }
-        assert!(admission.flooding().is_empty());
+        assert!(admission.take_flooding().is_empty());
     }
 
     #[test]
@@ -182,6 +190,6 @@ mod tests {
         let mut admission = Admission::new(false);
         let (peer, now) = (PeerId::random(), Instant::now());
         assert_eq!(admitted(&mut admission, peer, 100_000, now), 100_000);
-        assert!(admission.flooding().is_empty());
+        assert!(admission.take_flooding().is_empty());
     }
 }

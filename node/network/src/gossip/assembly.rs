@@ -1,8 +1,9 @@
-//! Puts the bytes of a stream together into whole RPCs.
+//! Reassembles a stream's bytes into whole RPCs.
 //!
-//! **Bound**: [`READ`] bytes for each stream, and [`MAX_UNFINISHED`] for the longer RPCs of all streams together. Beyond that the RPC
-//! is given up that has held the most bytes for the longest time; the rest of it is skipped, and its stream goes on. To push out an honest
-//! RPC, a stranger must keep sending the whole bound in about the time that this RPC takes.
+//! **Bound**: [`READ_SIZE`] bytes per stream, and [`MAX_UNFINISHED`] for the longer RPCs of all streams
+//! together. Beyond that, the RPC with the largest product of size and age is abandoned: its rest is skipped,
+//! and its stream stays open. To evict an honest RPC, an attacker must keep sending the whole bound in about
+//! the time that this RPC takes.
 
 use std::collections::HashMap;
 use std::sync::{Arc, MutexGuard};
@@ -12,12 +13,12 @@ use common::sync::Mutex;
 
 use super::wire::{self, Malformed};
 
-/// Bytes that are read at once; other connections have their turn then.
-pub(super) const READ: usize = 32 * 1024;
-/// Six RPCs of the largest size, or a block of 5 MB from each peer of the largest mesh.
+/// Bytes per read; then other connections get their turn.
+pub(super) const READ_SIZE: usize = 32 * 1024;
+/// Bytes of incomplete RPCs: six of the largest, or a 5 MB block per full mesh's peer.
 const MAX_UNFINISHED: usize = 64 * 1024 * 1024;
 
-/// The long RPCs that are under way, each with the time when it began.
+/// The incomplete long RPCs, each with its start time.
 #[derive(Default)]
 struct Pool {
     rpcs: HashMap<u64, (Instant, Vec<u8>)>,
@@ -33,7 +34,8 @@ impl Pool {
         self.begun
     }
 
-    /// Adds to an RPC, unless it has been given up. Memory grows with what has come, not with what a length promises.
+    /// Appends to an RPC, unless it was abandoned. Allocates for the bytes received, not for the declared
+    /// length.
     fn append(&mut self, number: u64, more: &[u8], missing: usize, now: Instant) {
         let Some((_, rpc)) = self.rpcs.get_mut(&number) else { return };
         let before = rpc.capacity();
@@ -64,42 +66,43 @@ impl Pool {
     }
 }
 
-/// The memory that all streams share.
+/// All streams' incomplete long RPCs.
 #[derive(Clone, Default)]
-pub(super) struct Unfinished(Arc<Mutex<Pool>>);
+pub(super) struct UnfinishedRpcs(Arc<Mutex<Pool>>);
 
-impl Unfinished {
+impl UnfinishedRpcs {
     fn lock(&self) -> MutexGuard<'_, Pool> {
         self.0.lock()
     }
 
-    /// The RPCs that were given up since the last call.
-    pub(super) fn abandoned(&self) -> u64 {
+    /// Takes the count of abandoned RPCs, resetting it.
+    pub(super) fn take_abandoned(&self) -> u64 {
         std::mem::take(&mut self.lock().abandoned)
     }
 }
 
-/// What has come on one stream.
+/// One stream's receive buffer.
 pub(super) struct Assembly {
-    unfinished: Unfinished,
+    unfinished: UnfinishedRpcs,
     buffer: Box<[u8]>,
     filled: usize,
-    /// The number of its RPC in the pool, and the bytes that this lacks.
+    /// Its long RPC in the pool: number, and bytes still missing.
     long: Option<(u64, usize)>,
 }
 
 impl Assembly {
-    pub(super) fn new(unfinished: Unfinished) -> Self {
-        Self { unfinished, buffer: vec![0; READ].into(), filled: 0, long: None }
+    pub(super) fn new(unfinished: UnfinishedRpcs) -> Self {
+        Self { unfinished, buffer: vec![0; READ_SIZE].into(), filled: 0, long: None }
     }
 
-    /// Where the next bytes go: at least half of [`READ`].
+    /// Free buffer space: at least half of [`READ_SIZE`].
     pub(super) fn space(&mut self) -> &mut [u8] {
         &mut self.buffer[self.filled..]
     }
 
-    /// So many bytes have been read into [`Self::space`]. `take` gets bytes that begin with an RPC, and gives how many it has left.
-    pub(super) fn came(
+    /// Processes `count` bytes read into [`Self::space`]. `take` gets bytes that start with an RPC, and
+    /// returns how many it left.
+    pub(super) fn advance(
         &mut self,
         count: usize,
         now: Instant,
@@ -120,7 +123,7 @@ impl Assembly {
             bytes = rest;
         }
         let left = take(bytes)?;
-        if left > READ / 2 {
+        if left > READ_SIZE / 2 {
             let start = &self.buffer[end - left..end];
             let (mut pool, missing) = (self.unfinished.lock(), wire::missing(start));
             let number = pool.begin(now);
@@ -170,20 +173,31 @@ mod tests {
                 whole.extend_from_slice(&all[..all.len() - left.len()]);
                 Ok(left.len())
             };
-            stream.came(count, now, take).unwrap();
+            stream.advance(count, now, take).unwrap();
         }
         whole
     }
 
     #[test]
     fn rpcs_of_any_size_come_whole_however_they_are_cut() {
-        let sizes = [0, 5, READ / 2 - 9, READ / 2, 1, READ, READ + 1, 3 * READ, 3 * READ, 200];
+        let sizes = [
+            0,
+            5,
+            READ_SIZE / 2 - 9,
+            READ_SIZE / 2,
+            1,
+            READ_SIZE,
+            READ_SIZE + 1,
+            3 * READ_SIZE,
+            3 * READ_SIZE,
+            200,
+        ];
         let bytes = sizes.map(frame).concat();
-        for step in [1, 7, 1000, READ / 2, READ / 2 + 1, READ] {
-            let unfinished = Unfinished::default();
+        for step in [1, 7, 1000, READ_SIZE / 2, READ_SIZE / 2 + 1, READ_SIZE] {
+            let unfinished = UnfinishedRpcs::default();
             let whole = feed(&mut Assembly::new(unfinished.clone()), &bytes, step, Instant::now());
             assert!(whole == bytes, "in steps of {step}");
-            assert_eq!(unfinished.abandoned(), 0);
+            assert_eq!(unfinished.take_abandoned(), 0);
             assert_eq!(unfinished.lock().bytes, 0);
         }
     }
@@ -192,24 +206,24 @@ mod tests {
     fn unfinished_rpcs_share_a_bound_and_do_not_push_out_one_that_is_coming() {
         // Those who never finish hold more than the honest one, or less.
         for (strangers, size) in [(20, MAX_PUBLISH_BYTES), (150, 1 << 19)] {
-            let (unfinished, mut now) = (Unfinished::default(), Instant::now());
+            let (unfinished, mut now) = (UnfinishedRpcs::default(), Instant::now());
             let (long, small) = (frame(size), frame(9));
             let (most, last) = long.split_at(long.len() - 1);
             let mut streams: Vec<_> = (0..strangers).map(|_| Assembly::new(unfinished.clone())).collect();
             for stream in &mut streams {
                 now += Duration::from_millis(100);
-                assert!(feed(stream, most, READ, now).is_empty());
+                assert!(feed(stream, most, READ_SIZE, now).is_empty());
                 let held: usize = unfinished.lock().rpcs.values().map(|(_, rpc)| rpc.capacity()).sum();
                 assert!(held <= MAX_UNFINISHED);
             }
-            assert!(unfinished.abandoned() > 0);
+            assert!(unfinished.take_abandoned() > 0);
 
             let (mut honest, block) = (Assembly::new(unfinished.clone()), frame(3 << 20));
             let (first, second) = block.split_at(1 << 20);
-            assert!(feed(&mut honest, first, READ, now).is_empty());
-            assert!(feed(&mut honest, second, READ, now + Duration::from_secs(1)) == block);
+            assert!(feed(&mut honest, first, READ_SIZE, now).is_empty());
+            assert!(feed(&mut honest, second, READ_SIZE, now + Duration::from_secs(1)) == block);
             // The stream of an RPC that was given up goes on with the next.
-            assert_eq!(feed(&mut streams[0], &[last, &small[..]].concat(), READ, now), small);
+            assert_eq!(feed(&mut streams[0], &[last, &small[..]].concat(), READ_SIZE, now), small);
             drop(streams);
             assert_eq!(unfinished.lock().bytes, 0);
         }

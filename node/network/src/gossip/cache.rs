@@ -1,4 +1,4 @@
-//! The messages that wait for their verdict, and the accepted ones that peers may still ask for.
+//! Caches messages that await their verdict, and accepted ones that peers may still request.
 //!
 //! **Bound**: six heartbeats for either, and [`MAX_BYTES`] in all.
 
@@ -13,22 +13,22 @@ use super::wire::Frame;
 use crate::event::Urgency;
 use crate::topic::Topic;
 
-/// Twenty slots of the main network's gossip.
+/// Cache size: 20 slots of mainnet gossip.
 const MAX_BYTES: usize = 256 * 1024 * 1024;
-/// What an entry takes beside its frame.
+/// Bytes per entry beside its frame.
 const OVERHEAD: usize = 512;
-/// A message is taken only while there is room for so many like it: large ones cannot crowd out the usual ones.
+/// A message is cached only if this many of its size would fit, so large ones cannot crowd out normal ones.
 const HEADROOM: usize = 16;
-/// Number of peers that usually bring a message before it is relayed.
+/// Peers that usually send us a message before it is relayed.
 const USUAL_COPIES: usize = 4;
 
-/// Whether a message may be passed on as it is.
+/// Whether a message has an author, to relay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Naming {
+pub(super) enum Authorship {
     Named,
     /// No copy has had an author yet.
     Nameless,
-    /// The same, and it is valid: it leaves when one has.
+    /// Accepted, but held until a copy has an author.
     Withheld(Urgency),
 }
 
@@ -36,12 +36,12 @@ pub(super) struct Entry {
     pub id: Id,
     pub topic: Topic,
     pub frame: Frame,
-    /// Who it names as its author; none of our own.
+    /// Claimed author; `None` for our own messages.
     pub author: Option<PeerId>,
-    pub naming: Naming,
-    /// The peers that brought it, until it is passed on.
-    pub brought: Vec<PeerId>,
-    /// The peers that got it on request, once for each time.
+    pub naming: Authorship,
+    /// Peers that sent it to us, until it is relayed.
+    pub forwarders: Vec<PeerId>,
+    /// Peers that got it on request, once per transmission.
     pub answered: Vec<PeerId>,
     is_accepted: bool,
 }
@@ -52,7 +52,7 @@ impl Entry {
     }
 }
 
-/// What happened in one heartbeat.
+/// The messages of one heartbeat.
 #[derive(Default)]
 struct Window {
     came: Vec<Key>,
@@ -62,7 +62,7 @@ struct Window {
 #[derive(Default)]
 pub(super) struct Cache {
     entries: FastMap<Key, Entry>,
-    /// A request names no topic.
+    /// For IWANTs (no topic).
     accepted: HashMap<Id, Key>,
     present: Window,
     /// The newest first.
@@ -75,7 +75,7 @@ impl Cache {
         self.bytes + HEADROOM * (bytes + OVERHEAD) <= MAX_BYTES
     }
 
-    /// Keeps a message until its verdict. One of others comes with its author, if any, and its forwarder.
+    /// Caches a message until its verdict. `came` is a received message's author, if any, and forwarder.
     pub(super) fn insert(
         &mut self,
         key: Key,
@@ -85,15 +85,15 @@ impl Cache {
         came: Option<(Option<PeerId>, PeerId)>,
     ) {
         let (author, from) = came.unzip();
-        let naming = if author == Some(None) { Naming::Nameless } else { Naming::Named };
+        let naming = if author == Some(None) { Authorship::Nameless } else { Authorship::Named };
         let author = author.flatten();
-        let mut brought = Vec::with_capacity(USUAL_COPIES);
-        brought.extend(from);
+        let mut forwarders = Vec::with_capacity(USUAL_COPIES);
+        forwarders.extend(from);
         self.remove(key);
         self.bytes += frame.len() + OVERHEAD;
         self.entries.insert(
             key,
-            Entry { id, topic, frame, author, naming, brought, answered: Vec::new(), is_accepted: false },
+            Entry { id, topic, frame, author, naming, forwarders, answered: Vec::new(), is_accepted: false },
         );
         self.present.came.push(key);
     }
@@ -102,12 +102,12 @@ impl Cache {
         self.entries.get_mut(&key)
     }
 
-    /// Puts a copy with an author in the place of a nameless one; gives what that was.
-    pub(super) fn name(&mut self, key: Key, author: PeerId, frame: Frame) -> Option<Naming> {
+    /// Replaces an authorless copy with this one; returns the previous state.
+    pub(super) fn set_author(&mut self, key: Key, author: PeerId, frame: Frame) -> Option<Authorship> {
         let entry = self.entries.get_mut(&key)?;
         self.bytes = self.bytes - entry.frame.len() + frame.len();
         (entry.author, entry.frame) = (Some(author), frame);
-        Some(std::mem::replace(&mut entry.naming, Naming::Named))
+        Some(std::mem::replace(&mut entry.naming, Authorship::Named))
     }
 
     /// An accepted message.
@@ -115,7 +115,7 @@ impl Cache {
         self.entries.get_mut(self.accepted.get(&id)?).filter(|entry| entry.is_accepted)
     }
 
-    /// False if the message is gone.
+    /// Accepts; `false` if evicted.
     pub(super) fn accept(&mut self, key: Key) -> bool {
         let Some(entry) = self.entries.get_mut(&key) else { return false };
         entry.is_accepted = true;
@@ -172,11 +172,13 @@ mod tests {
     #[test]
     fn a_message_stays_six_heartbeats_for_its_verdict_and_six_more_after_it() {
         let (mut cache, [late, judged]) = (Cache::default(), [Id::of(b"a"), Id::of(b"b")]);
-        [late, judged].iter().for_each(|id| cache.insert(id.on(topic()), *id, topic(), Frame::new(), None));
+        [late, judged]
+            .iter()
+            .for_each(|id| cache.insert(id.key_for(topic()), *id, topic(), Frame::new(), None));
         (0..5).for_each(|_| cache.heartbeat());
-        assert!(cache.by_id(judged).is_none() && cache.accept(judged.on(topic())));
+        assert!(cache.by_id(judged).is_none() && cache.accept(judged.key_for(topic())));
         cache.heartbeat();
-        assert!(!cache.accept(late.on(topic())));
+        assert!(!cache.accept(late.key_for(topic())));
         for beat in 1..=6 {
             assert_eq!(
                 (!cache.recent().is_empty(), cache.by_id(judged).is_some()),

@@ -1,8 +1,8 @@
 //! The connections on which gossip runs.
 //!
-//! A peer is written to on one connection. One that returns before its old connection is found dead must not go on being sent
-//! to the dead one. No node dials a peer that it is connected to, so a new connection means that the dialer has given up the older
-//! ones, unless both sides dialled at the same moment.
+//! We write to a peer on one connection. If it reconnects before the old connection is found dead, we must
+//! switch to the new one. No node dials a peer that it is connected to, so a new connection means that the
+//! dialer has abandoned the older ones, unless both sides dialled at the same moment.
 
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use libp2p::swarm::ConnectionId;
 use super::FastMap;
 use crate::peers::table::Direction;
 
-/// Two that dial each other have both connections within this time: longer than a dial may take.
+/// Opposite dials within this time count as simultaneous. Longer than the dial timeout.
 const BOTH_DIALLED: Duration = Duration::from_secs(15);
 
 /// One connection of a peer.
@@ -23,19 +23,20 @@ pub(super) struct Link {
     /// We dialled.
     pub is_outbound: bool,
     pub since: Instant,
-    /// We say nothing on it: of two connections that both sides have dialled, each side speaks on the one that it had first.
+    /// We only receive on it: after simultaneous dials, each side sends on the connection that it had first.
     pub is_mute: bool,
     pub streams: Streams,
 }
 
-/// The newest gossip stream of a connection in each direction. One is open while its task holds the other end, however that task ends.
+/// A connection's newest gossip stream in each direction. A stream is open while its task holds the `Arc`,
+/// however that task ends.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Streams {
     inbound: Option<Weak<()>>,
     outbound: Option<Weak<()>>,
 }
 
-/// The gossip streams of a peer.
+/// A peer's open gossip streams.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct OpenStreams {
     pub inbound: bool,
@@ -47,17 +48,17 @@ pub(crate) struct OpenStreams {
 struct Links {
     /// The oldest first.
     all: Vec<Link>,
-    /// We are disconnecting the peer: whatever connection comes next, it begins anew.
+    /// We are disconnecting the peer, so its next connection replaces all others.
     is_leaving: bool,
 }
 
-/// The connections of all peers that the router knows of; as many as the limit on connections lets in.
+/// The connections of all the router's peers; bounded by the connection limits.
 #[derive(Debug, Default)]
 pub(super) struct LinkTable(FastMap<PeerId, Links>);
 
 impl LinkTable {
-    /// Takes out the connections that a new one of the peer replaces.
-    pub(super) fn replaced(&mut self, peer: &PeerId, is_outbound: bool, now: Instant) -> Vec<Link> {
+    /// Removes and returns the connections that a new one replaces.
+    pub(super) fn take_replaced(&mut self, peer: &PeerId, is_outbound: bool, now: Instant) -> Vec<Link> {
         let is_replaced = |links: &Links| {
             let both_dialled = |link: &Link| {
                 let is_young = now.saturating_duration_since(link.since) <= BOTH_DIALLED;
@@ -75,7 +76,7 @@ impl LinkTable {
         self.0.entry(peer).or_default().all.push(link);
     }
 
-    /// Takes out one connection.
+    /// Removes one connection.
     pub(super) fn remove(&mut self, peer: &PeerId, id: ConnectionId) -> Option<Link> {
         let links = self.0.get_mut(peer)?;
         let place = links.all.iter().position(|link| link.id == id)?;
@@ -95,7 +96,7 @@ impl LinkTable {
         self.0.get(peer).map_or(&[], |links| &links.all)
     }
 
-    /// A stream is open for as long as the result is held.
+    /// Records a stream as open while the result is held.
     pub(super) fn stream_opened(&mut self, peer: &PeerId, id: ConnectionId, direction: Direction) -> Arc<()> {
         let held = Arc::new(());
         let link = self.0.get_mut(peer).and_then(|links| links.all.iter_mut().find(|link| link.id == id));
@@ -119,7 +120,7 @@ impl LinkTable {
         }
     }
 
-    /// We are disconnecting the peer.
+    /// Flags a peer as disconnecting.
     pub(super) fn leave(&mut self, peer: &PeerId) {
         if let Some(links) = self.0.get_mut(peer) {
             links.is_leaving = true;
@@ -145,7 +146,7 @@ mod tests {
     }
 
     fn replaced(book: &mut LinkTable, peer: PeerId, is_outbound: bool, now: Instant) -> usize {
-        book.replaced(&peer, is_outbound, now).len()
+        book.take_replaced(&peer, is_outbound, now).len()
     }
 
     #[test]

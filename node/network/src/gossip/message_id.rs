@@ -1,6 +1,7 @@
 //! The gossip message id: twelve bytes, XXH64 of the data (seed 0, little endian) and four zero bytes.
 //!
-//! The hash covers the data only, not topic, author or sequence number; but see [`Author::Nameless`]. Source: ssv `network/topics/msg_id.go`.
+//! The hash covers the data only, not topic, author or sequence number; but see [`Author::Nameless`]. Source:
+//! ssv `network/topics/msg_id.go`.
 
 use std::hash::{BuildHasher, RandomState};
 
@@ -10,7 +11,7 @@ use twox_hash::XxHash64;
 use crate::protobuf::varint;
 use crate::topic::Topic;
 
-/// An id without its zeros.
+/// A message ID's hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Id(u64);
 
@@ -19,7 +20,7 @@ impl Id {
         Self(XxHash64::oneshot(0, data))
     }
 
-    /// None if no message can have this id.
+    /// Parses an ID; `None` if malformed.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (hash, zeros) = bytes.split_first_chunk()?;
         (zeros == [0; 4]).then_some(Self(u64::from_le_bytes(*hash)))
@@ -31,27 +32,28 @@ impl Id {
         id
     }
 
-    /// What an announcement of this id on a topic is looked up by.
-    pub(crate) fn on(self, topic: Topic) -> Key {
+    /// The key under which this ID is remembered for a topic.
+    pub(crate) fn key_for(self, topic: Topic) -> Key {
         let seed = (topic.fork as u64) << 8 | u64::from(topic.subnet.get());
         Key(XxHash64::oneshot(seed, &self.0.to_le_bytes()))
     }
 }
 
-/// The author that a message names. Nobody has signed that, but Go's id of the message depends on it.
+/// A message's claimed author. It is unsigned, but Go's message ID depends on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Author {
-    /// Every client reads it.
+    /// A valid peer ID.
     Peer(PeerId),
-    /// Go takes any multihash, and rust-libp2p penalises the forwarder of this one.
+    /// A multihash that Go accepts, but rust-libp2p penalises the forwarder for.
     GoOnly,
-    /// Missing, or no multihash to Go. The Go node gives all such messages one id, `invalid:peer_id_error`, and relays the first.
+    /// Missing, or invalid to Go. The Go node gives all such messages one ID, `invalid:peer_id_error`, and
+    /// relays only the first.
     Nameless,
 }
 
 impl Author {
     pub(crate) fn read(bytes: &[u8]) -> Self {
-        /// Go demands the shortest form, and nine bytes at most. rust-libp2p takes a tenth.
+        /// Parses a varint like Go: shortest form, nine bytes at most (rust-libp2p: ten).
         fn number(bytes: &[u8]) -> Option<(u64, &[u8])> {
             let (number, rest) = varint(bytes)?;
             let shortest = (number | 1).ilog2() as usize / 7 + 1;
@@ -66,22 +68,23 @@ impl Author {
     }
 }
 
-/// What is remembered of a message, or of its id.
+/// A cache key for a message, or for its ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Key(pub u64);
 
-/// Tells messages apart, by a hash of topic and data with a secret of this run. By the id, anybody could hide an honest message from us,
-/// and have its forwarders penalised: by sending it first on another topic, or other data with its id, which is easy to make.
+/// Hashes a message's topic and data with a per-process secret. With the gossip ID as key, anyone could hide
+/// an honest message from us and get its forwarders penalised, by sending it first on another topic, or
+/// forging its ID.
 #[derive(Default)]
-pub(crate) struct Keys(RandomState);
+pub(crate) struct KeyHasher(RandomState);
 
-impl Keys {
+impl KeyHasher {
     pub(crate) fn of(&self, topic: Topic, data: &[u8]) -> Key {
         Key(self.0.hash_one((topic, data)))
     }
 }
 
-/// The id of non-empty data from a known author.
+/// Gossip ID of non-empty data with an author.
 #[must_use]
 pub fn of_data(data: &[u8]) -> [u8; 12] {
     Id::of(data).to_bytes()

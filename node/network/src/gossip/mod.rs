@@ -1,6 +1,7 @@
-//! Gossipsub 1.0 to 1.2, as the network speaks it. Why it is not libp2p's: `node/decisions/0120-gossip-router.md`.
+//! Our own gossipsub 1.0 to 1.2. Why it is not libp2p's: `node/decisions/0120-gossip-router.md`.
 //!
-//! The [`router`] decides and does no I/O. [`protocol`] tells it of connections, [`streams`] carries its bytes, and [`pings`] its pings.
+//! The [`router`] decides and does no I/O. [`protocol`] reports connections to it, [`streams`] carries its
+//! bytes, and [`pings`] its pings.
 
 mod admission;
 mod assembly;

@@ -1,7 +1,7 @@
-//! What waits for one peer: control messages, then our own messages, then those that we relay. Frames are shared with all
-//! other recipients, and leave together in one write.
+//! One peer's send queue: control messages first, then our own, then relayed ones. Frames are shared with all
+//! other recipients, and are batched into one write.
 //!
-//! **Bound**: a number and an age for either kind of message, [`MAX_CONTROL`] bytes for the rest.
+//! **Bound**: a count and an age for either kind of message, [`MAX_CONTROL`] bytes for the rest.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -13,13 +13,13 @@ use super::message_id::Id;
 use super::params::{FOLLOW_UP, IDONTWANT_HEARTBEATS};
 use super::wire::Frame;
 
-/// Bytes taken for one write, so that an own message never waits behind more. It is the size of a frame of yamux.
-const WRITE: usize = 16 * 1024;
+/// Bytes per write, so that our own messages never wait behind more. It is the size of a yamux frame.
+const MAX_WRITE_BYTES: usize = 16 * 1024;
 const MAX_CONTROL: usize = 1024 * 1024;
-/// Ids that a peer may say it has: what the main network has of large messages in seconds.
+/// Max IDONTWANT IDs kept per peer: a few seconds of mainnet's large messages.
 const MAX_UNWANTED: usize = 8192;
 
-/// Whose message.
+/// A send queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lane {
     Own,
@@ -27,7 +27,7 @@ pub(super) enum Lane {
 }
 
 impl Lane {
-    /// How many may wait, and how long.
+    /// Max queue length and max age.
     const fn bounds(self) -> (usize, Duration) {
         match self {
             Self::Own => (2048, Duration::from_secs(5)),
@@ -40,17 +40,17 @@ impl Lane {
 #[derive(Default)]
 pub(super) struct Outbox {
     control: Vec<u8>,
-    /// The peer has left so much unread that it missed a change of our topics or meshes.
+    /// The control queue overflowed, so the peer missed a subscription or mesh change.
     is_broken: bool,
     lanes: [VecDeque<(Instant, Id, Frame)>; 2],
-    /// What the peer has said it has, with the heartbeat in which it did.
+    /// IDs from the peer's IDONTWANTs, with their heartbeat of arrival.
     unwanted: HashMap<Id, u64>,
     dropped: u64,
     waker: Arc<Notify>,
 }
 
 impl Outbox {
-    /// What the writer of the peer's stream waits on.
+    /// The signal that wakes the stream's writer.
     pub(super) fn waker(&self) -> Arc<Notify> {
         Arc::clone(&self.waker)
     }
@@ -60,7 +60,7 @@ impl Outbox {
     }
 
     /// Queues a control message that the peer must get.
-    pub(super) fn tell(&mut self, frame: &[u8]) {
+    pub(super) fn send_control(&mut self, frame: &[u8]) {
         self.is_broken |= self.control.len() > MAX_CONTROL;
         if !self.is_broken {
             self.control.extend_from_slice(frame);
@@ -68,13 +68,13 @@ impl Outbox {
         }
     }
 
-    pub(super) const fn takes_hints(&self) -> bool {
+    pub(super) const fn has_room_for_hints(&self) -> bool {
         self.control.len() < MAX_CONTROL / 4
     }
 
-    /// Queues a control message that a slow peer can do without. It leaves with the next write.
-    pub(super) fn hint(&mut self, frame: &[u8]) -> bool {
-        let has_room = self.takes_hints();
+    /// Queues an optional control message for the next write; `false` if the peer is too slow.
+    pub(super) fn queue_hint(&mut self, frame: &[u8]) -> bool {
+        let has_room = self.has_room_for_hints();
         if has_room {
             self.control.extend_from_slice(frame);
         }
@@ -84,11 +84,11 @@ impl Outbox {
     /// Queues a message; false if there is no room.
     pub(super) fn send(&mut self, lane: Lane, id: Id, frame: &Frame, now: Instant) -> bool {
         self.wake();
-        self.put(lane, id, frame, now)
+        self.enqueue(lane, id, frame, now)
     }
 
-    /// As [`Self::send`], but it leaves with the next write, or at [`Self::flush`].
-    pub(super) fn put(&mut self, lane: Lane, id: Id, frame: &Frame, now: Instant) -> bool {
+    /// Like [`Self::send`], but waits for the next write or [`Self::flush`].
+    pub(super) fn enqueue(&mut self, lane: Lane, id: Id, frame: &Frame, now: Instant) -> bool {
         let queue = &mut self.lanes[lane as usize];
         if queue.len() >= lane.bounds().0 {
             self.dropped += 1;
@@ -98,30 +98,30 @@ impl Outbox {
         true
     }
 
-    /// Has the own messages written that wait.
+    /// Wakes the writer for own messages.
     pub(super) fn flush(&self) {
         if !self.lanes[Lane::Own as usize].is_empty() {
             self.wake();
         }
     }
 
-    pub(super) fn unwant(&mut self, id: Id, heartbeat: u64) {
+    pub(super) fn note_unwanted(&mut self, id: Id, heartbeat: u64) {
         if self.unwanted.len() < MAX_UNWANTED {
             self.unwanted.insert(id, heartbeat);
         }
     }
 
-    /// The peer asks for what it may have declined: it had no room for its copy.
-    pub(super) fn want(&mut self, id: Id) {
+    /// Cancels an IDONTWANT: the peer had no room for its copy, and asks again.
+    pub(super) fn clear_unwanted(&mut self, id: Id) {
         self.unwanted.remove(&id);
     }
 
-    /// Moves what is to be written next into `out`.
-    pub(super) fn take(&mut self, out: &mut Vec<u8>) {
+    /// Moves the next write's bytes into `out`.
+    pub(super) fn take_next_write(&mut self, out: &mut Vec<u8>) {
         out.append(&mut self.control);
         for queue in &mut self.lanes {
             while let Some((_, id, frame)) =
-                queue.pop_front_if(|(.., frame)| out.is_empty() || out.len() + frame.len() <= WRITE)
+                queue.pop_front_if(|(.., frame)| out.is_empty() || out.len() + frame.len() <= MAX_WRITE_BYTES)
             {
                 if !self.unwanted.contains_key(&id) {
                     out.extend_from_slice(&frame);
@@ -137,7 +137,7 @@ impl Outbox {
         self.is_broken
     }
 
-    /// Drops what is too old. Gives the number of messages lost since the last call.
+    /// Drops expired entries. Returns how many messages were lost since last time.
     pub(super) fn heartbeat(&mut self, heartbeat: u64, now: Instant) -> u64 {
         for lane in [Lane::Own, Lane::Relayed] {
             let queue = &mut self.lanes[lane as usize];
@@ -166,7 +166,7 @@ mod tests {
 
     fn taken(outbox: &mut Outbox) -> Vec<u8> {
         let mut out = Vec::new();
-        outbox.take(&mut out);
+        outbox.take_next_write(&mut out);
         out
     }
 
@@ -176,8 +176,8 @@ mod tests {
         for (lane, data) in [(Lane::Relayed, b"r"), (Lane::Relayed, b"x"), (Lane::Own, b"o")] {
             send(&mut outbox, lane, data, now);
         }
-        outbox.tell(b"c");
-        outbox.unwant(Id::of(b"x"), 0);
+        outbox.send_control(b"c");
+        outbox.note_unwanted(Id::of(b"x"), 0);
         assert_eq!(taken(&mut outbox), b"cor");
         outbox.heartbeat(IDONTWANT_HEARTBEATS, now);
         send(&mut outbox, Lane::Relayed, b"x", now);
@@ -187,10 +187,10 @@ mod tests {
     #[test]
     fn a_write_is_short_unless_one_message_is_longer() {
         let (mut outbox, now) = (Outbox::default(), Instant::now());
-        for size in [WRITE / 2, WRITE / 2, 1, 3 * WRITE] {
+        for size in [MAX_WRITE_BYTES / 2, MAX_WRITE_BYTES / 2, 1, 3 * MAX_WRITE_BYTES] {
             send(&mut outbox, Lane::Relayed, &vec![0; size], now);
         }
-        assert_eq!([(); 4].map(|()| taken(&mut outbox).len()), [WRITE, 1, 3 * WRITE, 0]);
+        assert_eq!([(); 4].map(|()| taken(&mut outbox).len()), [MAX_WRITE_BYTES, 1, 3 * MAX_WRITE_BYTES, 0]);
     }
 
     #[test]
@@ -199,9 +199,9 @@ mod tests {
         assert_eq!((0..2050).filter(|_| send(&mut outbox, Lane::Own, b"o", now)).count(), 2048);
         assert_eq!(outbox.heartbeat(1, now), 2);
         assert_eq!(outbox.heartbeat(2, now + Duration::from_secs(6)), 2048);
-        assert_eq!((0..1024).filter(|_| outbox.hint(&[0; 1024])).count(), 256);
+        assert_eq!((0..1024).filter(|_| outbox.queue_hint(&[0; 1024])).count(), 256);
         assert!(!outbox.is_broken());
-        (0..1024).for_each(|_| outbox.tell(&[0; 1024]));
+        (0..1024).for_each(|_| outbox.send_control(&[0; 1024]));
         assert!(outbox.is_broken() && outbox.control.len() <= MAX_CONTROL + 1024);
     }
 }

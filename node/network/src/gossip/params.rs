@@ -1,6 +1,7 @@
 //! The network's gossipsub parameters: mesh, caches, sizes.
 //!
-//! Source: ssv `network/topics/params/gossipsub.go` and `pubsub.go`. Where we differ: `node/decisions/0015-gossip-wire.md`.
+//! Source: ssv `network/topics/params/gossipsub.go` and `pubsub.go`. Where we differ:
+//! `node/decisions/0015-gossip-wire.md`.
 
 use std::time::Duration;
 
@@ -13,9 +14,11 @@ pub const MAX_MESSAGE_BYTES: usize = GossipLimits::MAX_MESSAGE_LEN;
 const RPC_OVERHEAD: usize = 512;
 /// Largest message we publish: its RPC must not pass the limit, or the receiver resets the stream.
 pub const MAX_PUBLISH_BYTES: usize = MAX_MESSAGE_BYTES - RPC_OVERHEAD;
-/// Topics that one RPC of ours announces: the Go node refuses a whole RPC with more than 129. Nobody limits their sum.
+/// Max subscriptions per RPC that we send: the Go node refuses an RPC with more than 129. The total is not
+/// limited.
 pub(crate) const MAX_TOLD_TOPICS: usize = 128;
-/// Topics that one RPC of a peer may announce. Around a fork a Go node is on the topics of both, and tells all of them at once.
+/// Max subscriptions per received RPC. Around a fork a Go node is on the topics of both forks, and sends them
+/// all at once.
 pub(crate) const MAX_HEARD_TOPICS: usize = 2 * SubnetId::COUNT as usize + 1;
 
 pub(crate) const HEARTBEAT_MILLIS: u64 = 700;
@@ -23,36 +26,36 @@ pub(crate) const HEARTBEAT: Duration = Duration::from_millis(HEARTBEAT_MILLIS);
 
 /// Mesh peers a topic should have (D).
 pub(crate) const MESH_TARGET: u8 = 8;
-/// With fewer the mesh is filled up (Dlo), with more it is cut down (Dhi).
+/// A smaller mesh is filled up (Dlo), a larger one is pruned (Dhi).
 pub(crate) const MESH_LOW: usize = 6;
 pub(crate) const MESH_HIGH: usize = 12;
-/// Of those who stay when it is cut down, so many stay for their score (Dscore).
+/// Peers kept for their score when an oversized mesh is pruned (Dscore).
 pub(crate) const MESH_BY_SCORE: usize = 4;
-/// Mesh peers that we dialled ourselves (Dout): those who dial us may all be one party.
+/// Min outbound peers per mesh (Dout): inbound peers may all belong to one attacker.
 pub(crate) const MESH_OUTBOUND: usize = 2;
-/// Every so many heartbeats a mesh of poor scores gets so many better peers.
+/// Heartbeats between grafts of better peers into a poorly scoring mesh.
 pub(crate) const OPPORTUNISTIC_EVERY: u64 = 60;
 pub(crate) const OPPORTUNISTIC_PEERS: usize = 2;
-/// How long two stay apart after one pruned the other, and after one left the topic.
+/// Time without GRAFTs after a PRUNE, and after a peer leaves the topic.
 pub(crate) const PRUNE_BACKOFF: Duration = Duration::from_secs(60);
 pub(crate) const LEAVE_BACKOFF: Duration = Duration::from_secs(10);
 
-/// Heartbeats for which a message waits for its verdict, and for which an accepted one can be asked for.
+/// Heartbeats for which a message awaits its verdict, and for which an accepted one can be requested.
 pub(crate) const HISTORY_LENGTH: usize = 6;
 /// Heartbeats in which an accepted message is announced.
 pub(crate) const HISTORY_GOSSIP: usize = 4;
 /// Heartbeats for which a message is remembered from first sight: 385 s.
 pub(crate) const SEEN_HEARTBEATS: usize = 550;
-/// Peers outside the mesh to whom messages are announced (Dlazy), or a quarter of them if that is more.
+/// Non-mesh peers that get our IHAVEs (Dlazy), or a quarter of them if that is more.
 pub(crate) const LAZY: usize = 6;
-/// Ids in one announcement, and asked of one peer in a heartbeat. The Go node's 1,500 would pass the 16 kB of control
-/// messages that libp2p takes in an RPC by default.
+/// Max IDs per IHAVE, and requested per peer and heartbeat. The Go node's 1,500 would exceed libp2p's default
+/// of 16 kB of control messages per RPC.
 pub(crate) const MAX_IDS: usize = 1000;
-/// What was asked for is awaited this long.
+/// Timeout for the response to an IWANT.
 pub(crate) const FOLLOW_UP: Duration = Duration::from_secs(3);
-/// How often one peer gets one message on request.
+/// Max times a peer gets one message on request.
 pub(crate) const RETRANSMISSIONS: usize = 3;
-/// From this size on, mesh peers are told that we have a message (IDONTWANT).
+/// Messages of at least this many bytes cause an IDONTWANT to mesh peers.
 pub const IDONTWANT_FROM: usize = 1024;
-/// Heartbeats for which such word of a peer holds.
+/// Lifetime of a peer's IDONTWANT, in heartbeats.
 pub(crate) const IDONTWANT_HEARTBEATS: u64 = 3;

@@ -1,6 +1,8 @@
-//! The ping streams of one connection: one on which we ask when the router says so, and one on which we answer, each served by a task.
+//! The two ping streams of a connection, each with a task: one pings when the router says so, the other
+//! responds.
 //!
-//! libp2p's own ping has one pace for all peers, and a timer for each connection on a thread of its own: four wake-ups for a ping.
+//! libp2p's ping has one interval for all peers, and a timer per connection on a separate thread: four
+//! wake-ups per ping.
 
 use std::convert::Infallible;
 use std::io;
@@ -16,17 +18,17 @@ use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 
-use super::streams::Line;
+use super::streams::ConnectionContext;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new("/ipfs/ping/1.0.0");
 /// Bytes of a ping.
 const SIZE: usize = 32;
-/// After so long without an answer, another stream is tried.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Without a pong by then, a new stream is opened.
+const PONG_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Upgrade = ReadyUpgrade<StreamProtocol>;
 
-/// How long one ping takes.
+/// Pings once; returns RTT.
 async fn ping(stream: &mut Stream) -> io::Result<Duration> {
     let (sent, mut echo, since) = (rand::random::<[u8; SIZE]>(), [0; SIZE], Instant::now());
     stream.write_all(&sent).await?;
@@ -35,8 +37,8 @@ async fn ping(stream: &mut Stream) -> io::Result<Duration> {
     if echo == sent { Ok(since.elapsed()) } else { Err(io::ErrorKind::InvalidData.into()) }
 }
 
-/// Answers until the stream ends.
-async fn answer(mut stream: Stream) -> io::Result<()> {
+/// Echoes pings until it fails.
+async fn answer_pings(mut stream: Stream) -> io::Result<()> {
     let mut ping = [0; SIZE];
     loop {
         stream.read_exact(&mut ping).await?;
@@ -45,27 +47,29 @@ async fn answer(mut stream: Stream) -> io::Result<()> {
     }
 }
 
-/// Pings at once and then whenever it is due. Ends when another stream is to be opened.
-async fn ask(line: Line, mut stream: Stream) {
+/// Pings now and whenever one is due. Returns when a new stream is needed.
+async fn send_pings(connection: ConnectionContext, mut stream: Stream) {
     let mut has_served = false;
     let error = loop {
-        match timeout(PATIENCE, ping(&mut stream)).await.unwrap_or_else(|late| Err(late.into())) {
-            Ok(took) => line.router.lock().ponged(&line.peer, line.link, took, Instant::now()),
+        match timeout(PONG_TIMEOUT, ping(&mut stream)).await.unwrap_or_else(|late| Err(late.into())) {
+            Ok(took) => {
+                connection.router.lock().on_pong(&connection.peer, connection.link, took, Instant::now());
+            }
             Err(error) => break error,
         }
         has_served = true;
-        until_due(&line).await;
+        until_due(&connection).await;
     };
-    // A Go node ends the stream after half a minute, and that ping is made again at once.
+    // A Go node closes the stream after 30 s; then the ping is retried at once.
     if !has_served {
-        debug!(peer = %line.peer, %error, "a ping failed");
+        debug!(peer = %connection.peer, %error, "a ping failed");
         drop(stream);
-        until_due(&line).await;
+        until_due(&connection).await;
     }
 }
 
-async fn until_due(line: &Line) {
-    let due = line.router.lock().ping_due(&line.peer);
+async fn until_due(connection: &ConnectionContext) {
+    let due = connection.router.lock().ping_due(&connection.peer);
     match due {
         Some(due) => due.notified().await,
         // The connection is being closed.
@@ -73,17 +77,17 @@ async fn until_due(line: &Line) {
     }
 }
 
-/// Opens and takes the ping streams of one connection. Their tasks end with it.
+/// Opens and accepts a connection's ping streams. Drop ends their tasks.
 pub(crate) struct Handler {
-    line: Line,
+    connection: ConnectionContext,
     asker: Option<AbortOnDropHandle<()>>,
     answerer: Option<AbortOnDropHandle<io::Result<()>>>,
     wants_stream: bool,
 }
 
 impl Handler {
-    pub(super) const fn new(line: Line) -> Self {
-        Self { line, asker: None, answerer: None, wants_stream: true }
+    pub(super) const fn new(connection: ConnectionContext) -> Self {
+        Self { connection, asker: None, answerer: None, wants_stream: true }
     }
 }
 
@@ -113,17 +117,18 @@ impl ConnectionHandler for Handler {
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent<'_, Upgrade, Upgrade>) {
-        let line = self.line.clone();
+        let connection = self.connection.clone();
         if let ConnectionEvent::FullyNegotiatedInbound(opened) = event {
-            // The peer has given up its earlier stream.
-            self.answerer = Some(AbortOnDropHandle::new(tokio::spawn(answer(opened.protocol))));
+            // Replaces the peer's earlier stream.
+            self.answerer = Some(AbortOnDropHandle::new(tokio::spawn(answer_pings(opened.protocol))));
         } else if let ConnectionEvent::FullyNegotiatedOutbound(opened) = event {
-            self.asker = Some(AbortOnDropHandle::new(tokio::spawn(ask(line, opened.protocol))));
+            self.asker = Some(AbortOnDropHandle::new(tokio::spawn(send_pings(connection, opened.protocol))));
         } else if let ConnectionEvent::DialUpgradeError(failed) = event
             // A peer without ping is not at fault.
             && !matches!(failed.error, StreamUpgradeError::NegotiationFailed)
         {
-            self.asker = Some(AbortOnDropHandle::new(tokio::spawn(async move { until_due(&line).await })));
+            self.asker =
+                Some(AbortOnDropHandle::new(tokio::spawn(async move { until_due(&connection).await })));
         }
     }
 }

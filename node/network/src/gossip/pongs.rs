@@ -1,4 +1,4 @@
-//! When peers last answered a ping: this shows that a connection has no backlog and that the peer is alive.
+//! Tracks each peer's last pong, which shows that it is alive and that its connection has no backlog.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -7,61 +7,61 @@ use libp2p::PeerId;
 
 use super::params::{HEARTBEAT_MILLIS, HISTORY_LENGTH};
 
-/// How long a timely pong counts: as long as messages are kept.
+/// A timely pong is valid as long as messages are cached.
 const VALID_FOR: Duration = Duration::from_millis(HISTORY_LENGTH as u64 * HEARTBEAT_MILLIS);
-/// A ping that took longer says nothing: our request would come too late as well.
+/// A slower pong is not timely: our IWANT would arrive too late as well.
 const SLOWEST: Duration = Duration::from_millis(2 * HEARTBEAT_MILLIS);
-/// A peer that answered pings and then owes an answer for so long is gone, whatever its connection says: one to a dead machine lives for a
-/// quarter of an hour.
+/// A peer that used to answer pings is considered dead after this long without a pong. A TCP connection to a
+/// dead machine can last a quarter of an hour.
 const DEAD_AFTER: Duration = Duration::from_secs(30);
 
-/// When the last pings of a peer came back.
+/// The ping and pong times of one peer.
 #[derive(Debug, Clone, Copy)]
-struct Answers {
-    /// Since when it owes an answer.
+struct PingTimes {
+    /// Time of the unanswered ping.
     owed: Option<Instant>,
     timely: Option<Instant>,
 }
 
 /// The connected peers that answered a ping.
 #[derive(Debug, Default)]
-pub(crate) struct Pongs(HashMap<PeerId, Answers>);
+pub(crate) struct Pongs(HashMap<PeerId, PingTimes>);
 
 impl Pongs {
-    /// A ping came back.
+    /// Records a pong.
     pub(crate) fn note(&mut self, peer: PeerId, took: Duration, now: Instant) {
         let before = self.0.get(&peer).and_then(|known| known.timely);
         let timely = if took <= SLOWEST { Some(now) } else { before };
-        self.0.insert(peer, Answers { owed: None, timely });
+        self.0.insert(peer, PingTimes { owed: None, timely });
     }
 
-    /// A ping is due.
-    pub(crate) fn asked(&mut self, peer: &PeerId, now: Instant) {
+    /// Notes a ping.
+    pub(crate) fn note_ping(&mut self, peer: &PeerId, now: Instant) {
         if let Some(known) = self.0.get_mut(peer) {
             known.owed.get_or_insert(now);
         }
     }
 
-    /// Whether what comes from the peer now is young.
+    /// Whether the peer sent a timely pong recently.
     pub(crate) fn is_current(&self, peer: &PeerId, now: Instant) -> bool {
         let timely = self.0.get(peer).and_then(|known| known.timely);
         timely.is_some_and(|pong| now.saturating_duration_since(pong) <= VALID_FOR)
     }
 
-    /// Whether a peer that answers pings has not answered the last one yet.
-    pub(crate) fn owes(&self, peer: &PeerId) -> bool {
+    /// Whether a peer that supports pings has yet to answer the last one.
+    pub(crate) fn awaits_pong(&self, peer: &PeerId) -> bool {
         self.0.get(peer).is_some_and(|known| known.owed.is_some())
     }
 
-    /// Peers that answered pings and do so no more.
+    /// The peers that have stopped answering pings.
     pub(crate) fn dead(&self, now: Instant) -> Vec<PeerId> {
-        let is_dead = |known: &Answers| {
+        let is_dead = |known: &PingTimes| {
             known.owed.is_some_and(|since| now.saturating_duration_since(since) > DEAD_AFTER)
         };
         self.0.iter().filter(|(_, known)| is_dead(known)).map(|(peer, _)| *peer).collect()
     }
 
-    /// Our own task stalled: what peers answered meanwhile has not been read yet, so their time begins now.
+    /// Restarts the pong timeouts after our own task stalled, since pongs may be waiting unread.
     pub(crate) fn extend_deadlines(&mut self, now: Instant) {
         self.0.values_mut().for_each(|known| known.owed = known.owed.and(Some(now)));
     }
@@ -95,8 +95,8 @@ mod tests {
         let (mut pongs, peer, now) = (Pongs::default(), PeerId::random(), Instant::now());
         pongs.note(peer, Duration::from_secs(40), now);
         assert_eq!(pongs.dead(now + 2 * DEAD_AFTER), [], "it was not asked");
-        pongs.asked(&peer, now);
-        pongs.asked(&peer, now + DEAD_AFTER);
+        pongs.note_ping(&peer, now);
+        pongs.note_ping(&peer, now + DEAD_AFTER);
         assert_eq!(pongs.dead(now + DEAD_AFTER), []);
         let late = now + DEAD_AFTER + Duration::from_millis(1);
         assert_eq!(pongs.dead(late), [peer]);

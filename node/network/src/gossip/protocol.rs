@@ -1,7 +1,7 @@
-//! Gossip as a part of the swarm: tells the router of connections.
+//! The gossip behaviour: reports connections to the router.
 //!
-//! When a peer's new connection replaces older ones, the router is told that the peer left and came back (`links`). When the
-//! connection we send on ends, the peer's other one is closed too.
+//! When a peer's new connection replaces older ones, the router is told that the peer left and came back
+//! (`links`). When the connection we send on ends, the peer's other one is closed too.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -19,8 +19,8 @@ use libp2p::{Multiaddr, PeerId};
 use super::links::{Link, Streams};
 use super::pings;
 use super::router::SharedRouter;
-pub(crate) use super::streams::Silenced;
-use super::streams::{self, Line};
+pub(crate) use super::streams::SendFailure;
+use super::streams::{self, ConnectionContext};
 use crate::peers::gate::origin_of;
 
 type Handler = ConnectionHandlerSelect<streams::Handler, pings::Handler>;
@@ -29,7 +29,7 @@ pub(crate) struct Gossip {
     router: SharedRouter,
     /// Connections that others have replaced, to be closed.
     replaced: Vec<(PeerId, ConnectionId)>,
-    events: VecDeque<(PeerId, Silenced)>,
+    events: VecDeque<(PeerId, SendFailure)>,
 }
 
 impl Gossip {
@@ -37,13 +37,13 @@ impl Gossip {
         Self { router, replaced: Vec::new(), events: VecDeque::new() }
     }
 
-    /// Connections that others have replaced since the last call; they are to be closed.
-    pub(crate) fn replaced(&mut self) -> Vec<(PeerId, ConnectionId)> {
+    /// Takes the connections replaced since the last call, which the caller must close.
+    pub(crate) fn take_replaced(&mut self) -> Vec<(PeerId, ConnectionId)> {
         std::mem::take(&mut self.replaced)
     }
 
-    /// Makes place for a connection, and notes it.
-    fn link(
+    /// Adds a connection, replacing stale ones.
+    fn add_connection(
         &mut self,
         peer: PeerId,
         id: ConnectionId,
@@ -51,7 +51,7 @@ impl Gossip {
         address: Option<IpAddr>,
     ) -> Handler {
         let (mut router, now) = (self.router.lock(), Instant::now());
-        let gone = router.links.replaced(&peer, is_outbound, now);
+        let gone = router.links.take_replaced(&peer, is_outbound, now);
         self.replaced.extend(gone.iter().map(|link| (peer, link.id)));
         let is_mute = !router.links.of(&peer).is_empty();
         if !is_mute {
@@ -59,15 +59,15 @@ impl Gossip {
             router.add_peer(peer, is_outbound, address, now);
         }
         router.links.add(peer, Link { id, is_outbound, since: now, is_mute, streams: Streams::default() });
-        let line = Line { router: self.router.clone(), peer, link: id };
-        streams::Handler::new(line.clone(), is_mute).select(pings::Handler::new(line))
+        let connection = ConnectionContext { router: self.router.clone(), peer, link: id };
+        streams::Handler::new(connection.clone(), is_mute).select(pings::Handler::new(connection))
     }
 
-    fn unlink(&mut self, peer: PeerId, id: ConnectionId) {
+    fn remove_connection(&mut self, peer: PeerId, id: ConnectionId) {
         let mut router = self.router.lock();
-        // What was replaced is closed already, as far as the router knows.
+        // The router has already forgotten a replaced connection.
         if router.links.remove(&peer, id).is_some_and(|link| !link.is_mute) {
-            // What is left is mute: the next connection shall be a first one.
+            // Close the remaining mute ones, so that the next can send.
             for link in router.links.of(&peer).to_vec() {
                 router.links.remove(&peer, link.id);
                 self.replaced.push((peer, link.id));
@@ -79,7 +79,7 @@ impl Gossip {
 
 impl NetworkBehaviour for Gossip {
     type ConnectionHandler = Handler;
-    type ToSwarm = (PeerId, Silenced);
+    type ToSwarm = (PeerId, SendFailure);
 
     fn handle_established_inbound_connection(
         &mut self,
@@ -88,7 +88,7 @@ impl NetworkBehaviour for Gossip {
         _: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<Handler, ConnectionDenied> {
-        Ok(self.link(peer, id, false, origin_of(remote)))
+        Ok(self.add_connection(peer, id, false, origin_of(remote)))
     }
 
     fn handle_established_outbound_connection(
@@ -99,12 +99,12 @@ impl NetworkBehaviour for Gossip {
         _: Endpoint,
         _: PortUse,
     ) -> Result<Handler, ConnectionDenied> {
-        Ok(self.link(peer, id, true, origin_of(address)))
+        Ok(self.add_connection(peer, id, true, origin_of(address)))
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         if let FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, .. }) = event {
-            self.unlink(peer_id, connection_id);
+            self.remove_connection(peer_id, connection_id);
         }
     }
 

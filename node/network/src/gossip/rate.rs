@@ -1,9 +1,10 @@
-//! How many messages a topic should carry, from the committees that use it.
+//! Estimates a topic's message rate from the committees that use it.
 //!
-//! The estimate only feeds the score parameters of a topic (how fast a peer that delivers first earns its score), so
-//! it must agree with the other implementations, not with the truth. Source: ssv `network/topics/params/message_rate.go`.
+//! The estimate only feeds a topic's score parameters (how fast first deliveries earn score), so it must
+//! agree with the other implementations, not with reality. Source: ssv
+//! `network/topics/params/message_rate.go`.
 
-/// From this many validators on a committee attests in every slot of an epoch.
+/// A committee with this many validators attests in every slot of an epoch.
 const SATURATION: u32 = 560;
 /// `TARGET_AGGREGATORS_PER_COMMITTEE` and `TARGET_AGGREGATORS_PER_SYNC_SUBCOMMITTEE`.
 const AGGREGATORS: f64 = 16.0;
@@ -12,7 +13,7 @@ const BEACON_COMMITTEE_SIZE: f64 = 2048.0;
 /// `SYNC_COMMITTEE_SUBNET_COUNT`.
 const SYNC_SUBNETS: f64 = 4.0;
 
-/// What the estimate knows of the chain.
+/// Chain parameters for the estimate.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct ChainSize {
     /// `SLOTS_PER_EPOCH`.
@@ -21,7 +22,7 @@ pub(crate) struct ChainSize {
     pub epoch_seconds: f64,
     /// `SYNC_COMMITTEE_SIZE`.
     pub sync_committee_size: f64,
-    /// Validators of the whole beacon chain, as the network configuration has it.
+    /// Validators of the whole beacon chain, from the network configuration.
     pub total_validators: f64,
 }
 

@@ -1,7 +1,9 @@
-//! The gossip router: who is on which topic, who is in our meshes, and what each peer is sent. It does no I/O and is told the time.
+//! The gossip router: tracks subscriptions and meshes, and decides what each peer is sent. It does no I/O;
+//! callers pass the time.
 //!
-//! This file has the peers and the heartbeat; `messages` takes and relays, `mesh` grafts and prunes, `announcements` does IHAVE and IWANT,
-//! `caution` answers a new stream, `backoffs` says who is not grafted, `pings` says who is pinged when.
+//! This file has the peers and the heartbeat; `messages` receives and relays, `mesh` grafts and prunes,
+//! `announcements` does IHAVE and IWANT, `caution` handles new streams, `backoffs` delays grafts, `pings`
+//! schedules pings.
 
 mod announcements;
 mod backoffs;
@@ -27,21 +29,21 @@ use libp2p::swarm::ConnectionId;
 use lru::LruCache;
 use tokio::sync::{Notify, mpsc};
 
-use self::announcements::{Asking, Requests};
+use self::announcements::{PendingRequests, Requests};
 use self::backoffs::Backoffs;
-use self::caution::Caution;
+use self::caution::GraftThrottle;
 use self::mesh::Mesh;
 use self::messages::Held;
 use super::FastMap;
 use super::admission::Admission;
-use super::assembly::Unfinished;
+use super::assembly::UnfinishedRpcs;
 use super::cache::Cache;
 use super::links::LinkTable;
-use super::message_id::Keys;
+use super::message_id::KeyHasher;
 use super::outbox::Outbox;
 use super::params::{MAX_HEARD_TOPICS, MAX_TOLD_TOPICS};
 use super::pongs::Pongs;
-use super::score::{Conduct, GRAYLIST};
+use super::score::{GRAYLIST, ScoreCounters};
 use super::seen::Seen;
 use super::wire::{self, Malformed, Part};
 use crate::drops::{DropReason, Drops};
@@ -50,10 +52,10 @@ use crate::rules::WireRules;
 use crate::topic::{Topic, TopicNames};
 use crate::traffic::Traffic;
 
-/// Peers whose faults are remembered after they left.
+/// Max disconnected peers whose penalties are kept.
 const MAX_DEPARTED: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 
-/// The router, for the tasks of the network's thread. They take turns, so nobody waits for the lock.
+/// The router, shared by the network's tasks. They run on one thread, so the lock is uncontended.
 #[derive(Clone)]
 pub(crate) struct SharedRouter(Arc<Mutex<Router>>);
 
@@ -72,14 +74,14 @@ struct Peer {
     /// We dialled it.
     is_outbound: bool,
     address: Option<IpAddr>,
-    /// Peers too many at its address.
+    /// Excess peers at its IP.
     surplus: u32,
     takes_idontwant: bool,
     /// We have opened a stream to it.
     was_spoken_to: bool,
-    caution: Caution,
+    caution: GraftThrottle,
     topics: BTreeSet<Topic>,
-    conduct: Conduct,
+    conduct: ScoreCounters,
     /// As of the last heartbeat or penalty.
     score: f64,
     /// Whether its score outlives its connections.
@@ -105,29 +107,29 @@ pub(crate) struct Router {
     names: TopicNames,
     epoch: Duration,
     ip_limit: Option<u32>,
-    /// They get our own messages whether they are in the mesh or not.
+    /// These peers get our own messages even outside the mesh.
     pub(crate) trusted: Vec<PeerId>,
     events: mpsc::Sender<NetworkEvent>,
     drops: Arc<Drops>,
 
     pub(super) links: LinkTable,
     pub(crate) pongs: Pongs,
-    pub(super) unfinished: Unfinished,
+    pub(super) unfinished: UnfinishedRpcs,
     peers: FastMap<PeerId, Peer>,
-    departed: LruCache<PeerId, Conduct>,
+    departed: LruCache<PeerId, ScoreCounters>,
     /// Subscriptions that changed and are not reported yet.
     changed: BTreeSet<(PeerId, Topic)>,
     has_changes: Arc<Notify>,
-    /// Of the topics that we are on.
+    /// One per topic that we joined.
     meshes: BTreeMap<Topic, Mesh>,
     backoffs: Backoffs,
 
     admission: Admission,
-    keys: Keys,
+    keys: KeyHasher,
     seen: Seen,
     cache: Cache,
     held: Held,
-    asking: Asking,
+    asking: PendingRequests,
     heartbeats: u64,
     last_decay: Instant,
     messages_in: u64,
@@ -154,18 +156,18 @@ impl Router {
             drops,
             links: LinkTable::default(),
             pongs: Pongs::default(),
-            unfinished: Unfinished::default(),
+            unfinished: UnfinishedRpcs::default(),
             peers: FastMap::default(),
             departed: LruCache::new(MAX_DEPARTED),
             changed: BTreeSet::new(),
             has_changes: Arc::default(),
             meshes: BTreeMap::new(),
             backoffs: Backoffs::new(),
-            keys: Keys::default(),
+            keys: KeyHasher::default(),
             seen: Seen::new(),
             cache: Cache::default(),
             held: Held::default(),
-            asking: Asking::default(),
+            asking: PendingRequests::default(),
             heartbeats: 0,
             last_decay: Instant::now(),
             messages_in: 0,
@@ -173,7 +175,7 @@ impl Router {
         }
     }
 
-    /// A peer's first connection is there.
+    /// Adds a newly connected peer.
     pub(crate) fn add_peer(&mut self, id: PeerId, is_outbound: bool, address: Option<IpAddr>, now: Instant) {
         let conduct = self.departed.pop(&id).unwrap_or_default();
         let peer = Peer {
@@ -182,7 +184,7 @@ impl Router {
             surplus: 0,
             takes_idontwant: false,
             was_spoken_to: false,
-            caution: Caution::default(),
+            caution: GraftThrottle::default(),
             topics: BTreeSet::new(),
             score: conduct.score(0, now),
             conduct,
@@ -196,7 +198,7 @@ impl Router {
         self.peers.insert(id, peer);
     }
 
-    /// A peer's last connection has ended.
+    /// Removes a disconnected peer.
     pub(super) fn remove_peer(&mut self, id: &PeerId) {
         self.pongs.forget(id);
         self.changed.retain(|(peer, _)| peer != id);
@@ -209,8 +211,8 @@ impl Router {
         }
     }
 
-    /// We are disconnecting a peer. Whatever connection of it comes next is a first one. With `forget_score` it begins anew then:
-    /// a ban is punishment enough.
+    /// Notes that we are disconnecting a peer, so its next connection counts as its first. `forget_score`
+    /// resets its score: a ban is punishment enough.
     pub(crate) fn disconnecting(&mut self, id: &PeerId, forget_score: bool) {
         self.links.leave(id);
         if let Some(peer) = self.peers.get_mut(id) {
@@ -218,8 +220,8 @@ impl Router {
         }
     }
 
-    /// Our stream to a peer is open. Writes our topics to `out`, and gives what tells of more to write.
-    pub(super) fn opened(
+    /// Handles our new stream to a peer: writes our topics to `out`, and returns the writer's waker.
+    pub(super) fn on_outbound_stream(
         &mut self,
         id: &PeerId,
         link: ConnectionId,
@@ -231,27 +233,27 @@ impl Router {
         peer.takes_idontwant = takes_idontwant;
         let waker = peer.outbox.waker();
         if std::mem::replace(&mut peer.was_spoken_to, true) {
-            self.begin_caution(id, now);
+            self.restart_graft_throttle(id, now);
         }
         out.extend(self.all_subscriptions());
         Some(waker)
     }
 
-    /// The RPCs that tell all our topics.
+    /// Encodes all our subscriptions.
     fn all_subscriptions(&self) -> Vec<u8> {
         let names: Vec<_> = self.meshes.keys().map(|topic| self.names.name(*topic)).collect();
         let rpcs = names.chunks(MAX_TOLD_TOPICS).map(|names| wire::subscribe(names.iter().copied(), true));
         rpcs.collect::<Vec<_>>().concat()
     }
 
-    /// Moves what is to be written to a peer next into `out`; false if that connection has been replaced.
-    pub(super) fn take(&mut self, id: &PeerId, link: ConnectionId, out: &mut Vec<u8>) -> bool {
+    /// Moves the bytes of a peer's next write into `out`; `false` if that connection has been replaced.
+    pub(super) fn take_next_write(&mut self, id: &PeerId, link: ConnectionId, out: &mut Vec<u8>) -> bool {
         let peer = self.peers.get_mut(id).filter(|_| self.links.has(id, link));
-        peer.map(|peer| peer.outbox.take(out)).is_some()
+        peer.map(|peer| peer.outbox.take_next_write(out)).is_some()
     }
 
-    /// Takes in the complete RPCs at the start of `stream`, and gives what is left of it. Only a bad length ends the stream: what is
-    /// within an RPC may be a stranger's, passed on by an honest peer.
+    /// Processes the complete RPCs at the start of `stream`, and returns the rest. Only a bad length is an
+    /// error: an RPC's content may be a stranger's, relayed by an honest peer.
     pub(crate) fn receive<'a>(
         &mut self,
         from: &PeerId,
@@ -263,7 +265,7 @@ impl Router {
             let is_heard = self.peers.get(from).is_some_and(|peer| peer.score > GRAYLIST);
             if is_heard
                 && (wire::subscriptions(rpc) > MAX_HEARD_TOPICS
-                    || wire::read(rpc, |part| self.part(from, part, now)).is_err())
+                    || wire::read(rpc, |part| self.on_rpc_part(from, part, now)).is_err())
             {
                 self.drops.count(DropReason::RpcUnreadable);
             }
@@ -271,17 +273,17 @@ impl Router {
         Ok(stream)
     }
 
-    fn part(&mut self, from: &PeerId, part: Part<'_>, now: Instant) {
+    fn on_rpc_part(&mut self, from: &PeerId, part: Part<'_>, now: Instant) {
         match part {
-            Part::Message(message) => self.message(from, &message, now),
-            Part::Subscription { topic, joins } => self.subscription(from, topic, joins, now),
-            Part::Graft { topic } => self.grafted(from, topic, now),
-            Part::Prune { topic, backoff_seconds } => self.pruned(from, topic, backoff_seconds, now),
-            Part::IHave { topic, ids } => self.announced(from, topic, ids, now),
-            Part::IWant(ids) => self.requested(from, ids, now),
+            Part::Message(message) => self.on_message(from, &message, now),
+            Part::Subscription { topic, joins } => self.on_subscription(from, topic, joins, now),
+            Part::Graft { topic } => self.on_graft(from, topic, now),
+            Part::Prune { topic, backoff_seconds } => self.on_prune(from, topic, backoff_seconds, now),
+            Part::IHave { topic, ids } => self.on_ihave(from, topic, ids, now),
+            Part::IWant(ids) => self.on_iwant(from, ids, now),
             Part::IDontWant(ids) => {
                 if let Some(peer) = self.peers.get_mut(from) {
-                    ids.iter().for_each(|id| peer.outbox.unwant(id, self.heartbeats));
+                    ids.iter().for_each(|id| peer.outbox.note_unwanted(id, self.heartbeats));
                 }
             }
         }
@@ -289,14 +291,14 @@ impl Router {
 
     pub(crate) fn heartbeat(&mut self, now: Instant) {
         self.heartbeats += 1;
-        let abandoned = self.unfinished.abandoned();
+        let abandoned = self.unfinished.take_abandoned();
         if abandoned > 0 {
             self.drops.count_many(DropReason::RpcAbandoned, abandoned);
             self.asking.forgive_all();
         }
-        self.judge_promises(now);
+        self.check_promises(now);
         self.rescore(now);
-        self.tend_meshes(now);
+        self.maintain_meshes(now);
         self.announce();
         self.ping(now);
         self.cache.heartbeat();
@@ -331,20 +333,20 @@ impl Router {
         }
     }
 
-    /// A peer's score now, also of one that left with faults.
+    /// A peer's score, even if it left with penalties.
     pub(crate) fn score(&self, id: &PeerId) -> Option<f64> {
         let connected = self.peers.get(id).map(|peer| (&peer.conduct, peer.surplus));
         let (conduct, surplus) = connected.or_else(|| Some((self.departed.peek(id)?, 0)))?;
         Some(conduct.score(surplus, Instant::now()))
     }
 
-    /// Tells when [`Self::changes`] has something.
+    /// Wakes when [`Self::take_changes`] has news.
     pub(crate) fn has_changes(&self) -> Arc<Notify> {
         Arc::clone(&self.has_changes)
     }
 
-    /// The subscriptions that changed since the last call, and whether each holds now.
-    pub(crate) fn changes(&mut self) -> Vec<(PeerId, Topic, bool)> {
+    /// Takes the subscriptions changed since the last call; `true` means joined.
+    pub(crate) fn take_changes(&mut self) -> Vec<(PeerId, Topic, bool)> {
         let changed = std::mem::take(&mut self.changed).into_iter();
         changed
             .filter_map(|(id, topic)| Some((id, topic, self.peers.get(&id)?.topics.contains(&topic))))
@@ -352,17 +354,17 @@ impl Router {
     }
 
     /// The peers that flooded us since the last call.
-    pub(crate) fn flooding(&mut self) -> HashSet<PeerId> {
-        self.admission.flooding()
+    pub(crate) fn take_flooding(&mut self) -> HashSet<PeerId> {
+        self.admission.take_flooding()
     }
 
-    /// The peers that have not read our control messages for so long that some are lost.
-    pub(crate) fn deaf(&self) -> Vec<PeerId> {
+    /// The peers that read so slowly that our control messages to them have been lost.
+    pub(crate) fn stalled_readers(&self) -> Vec<PeerId> {
         self.peers.iter().filter(|(_, peer)| peer.outbox.is_broken()).map(|(id, _)| *id).collect()
     }
 
-    /// `traffic` with the counts of messages.
-    pub(crate) const fn counted(&self, traffic: Traffic) -> Traffic {
+    /// Adds message counts to `traffic`.
+    pub(crate) const fn with_message_counts(&self, traffic: Traffic) -> Traffic {
         Traffic { messages_in: self.messages_in, messages_out: self.messages_out, ..traffic }
     }
 }

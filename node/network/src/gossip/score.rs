@@ -1,8 +1,8 @@
-//! A peer's score, with parameters that are formulas over the network's rules.
+//! Peer scoring, with parameters derived from the network's rules.
 //!
-//! The figures decide when a peer is graylisted, so they agree with the Go node: one rejected message costs 40, twenty on one
-//! topic 16000, which is the graylist threshold. Mesh delivery scoring (P3, P3b) is off, as there. Counters decay once an epoch.
-//! Source: ssv `network/topics/params/{peer_score,topic_score}.go`.
+//! The figures decide when a peer is graylisted, so they agree with the Go node: one rejected message costs
+//! 40, twenty on one topic 16000, which is the graylist threshold. Mesh delivery scoring (P3, P3b) is off, as
+//! there. Counters decay once an epoch. Source: ssv `network/topics/params/{peer_score,topic_score}.go`.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -13,19 +13,19 @@ use super::params::MESH_TARGET;
 use super::rate::{ChainSize, CommitteeLoad, messages_per_epoch};
 use crate::topic::Topic;
 
-/// At this a peer's messages are not processed, and it is disconnected.
+/// At this score a peer's RPCs are ignored, and it is disconnected.
 pub(crate) const GRAYLIST: f64 = -16_000.0;
-/// Below this its announcements and requests are ignored, and it gets no announcements.
+/// Below this score, we ignore a peer's IHAVEs and IWANTs, and send it no IHAVEs.
 pub(super) const GOSSIP: f64 = -4_000.0;
-/// Below this it does not get our own messages.
+/// Min score to be sent our own messages.
 pub(super) const PUBLISH: f64 = -8_000.0;
-/// A mesh whose median is below this takes in better peers.
+/// Below this median score, a mesh grafts better peers.
 pub(super) const OPPORTUNISTIC_GRAFT: f64 = 5.0;
 
 const DECAY_TO_ZERO: f64 = 0.01;
 const TOPIC_SCORE_CAP: f64 = 32.72;
 const BEHAVIOUR_EPOCHS: f64 = 10.0;
-/// Requests that a peer may leave unanswered, and those of an epoch that bring it to the gossip threshold in the end.
+/// Misbehaviours that cost nothing, and the number per epoch that eventually reaches the gossip threshold.
 const BEHAVIOUR_THRESHOLD: f64 = 6.0;
 const BEHAVIOUR_MAX: f64 = 10.0;
 
@@ -39,17 +39,17 @@ const FIRST_MAX: f64 = 80.0;
 const INVALID_EPOCHS: f64 = 100.0;
 const INVALID_TOLERATED: f64 = 20.0;
 
-/// `0.01^(1/epochs)`: what is left of a counter after one epoch if it shall fall to a hundredth in `epochs`.
+/// `0.01^(1/epochs)`: the decay factor per epoch that reduces a counter to a hundredth in `epochs`.
 fn decay(epochs: f64) -> f64 {
     DECAY_TO_ZERO.powf(1.0 / epochs)
 }
 
-/// Where a counter that decays by `decay` and grows by `rate` per epoch comes to rest.
+/// The limit of a counter that decays by `decay` and grows by `rate` per epoch.
 fn convergence(decay: f64, rate: f64) -> f64 {
     rate / (1.0 - decay)
 }
 
-/// First deliveries that count on a topic with these committees.
+/// Cap on scored first deliveries, given a topic's committees.
 pub(crate) fn first_deliveries_cap(chain: &ChainSize, committees: &[CommitteeLoad]) -> f64 {
     let messages = messages_per_epoch(chain, committees);
     if messages > 0.0 {
@@ -60,33 +60,33 @@ pub(crate) fn first_deliveries_cap(chain: &ChainSize, committees: &[CommitteeLoa
 }
 
 #[derive(Debug, Default, Clone, Copy)]
-struct OnTopic {
+struct TopicCounters {
     meshed_since: Option<Instant>,
-    /// First deliveries, as a part of the topic's cap.
+    /// First deliveries, as a fraction of the cap.
     first: f64,
     invalid: f64,
 }
 
-/// What a peer has done. It has at most an entry for each topic of the network.
+/// The counters behind a peer's score: at most one entry per network topic.
 #[derive(Debug, Default, Clone)]
-pub(super) struct Conduct {
-    topics: BTreeMap<Topic, OnTopic>,
+pub(super) struct ScoreCounters {
+    topics: BTreeMap<Topic, TopicCounters>,
     behaviour: f64,
 }
 
-impl Conduct {
-    /// It has entered our mesh at this time, or left it.
-    pub(super) fn meshed(&mut self, topic: Topic, since: Option<Instant>) {
+impl ScoreCounters {
+    /// Sets when the peer joined our mesh, or clears it.
+    pub(super) fn set_meshed_since(&mut self, topic: Topic, since: Option<Instant>) {
         self.topics.entry(topic).or_default().meshed_since = since;
     }
 
-    /// It was the first to bring a valid message.
+    /// Credits a valid message's first delivery.
     pub(super) fn delivered_first(&mut self, topic: Topic, cap: f64) {
         let first = &mut self.topics.entry(topic).or_default().first;
         *first = (*first + 1.0 / cap).min(1.0);
     }
 
-    /// What is left of its first deliveries on a topic, as a part of the cap.
+    /// Its decayed first deliveries on a topic, as a fraction of the cap.
     pub(super) fn first_deliveries(&self, topic: Topic) -> f64 {
         self.topics.get(&topic).map_or(0.0, |on| on.first)
     }
@@ -95,21 +95,21 @@ impl Conduct {
         self.topics.entry(topic).or_default().invalid += 1.0;
     }
 
-    /// It broke a promise, or came back to a mesh too early.
-    pub(super) fn misbehaved(&mut self) {
+    /// Counts an unanswered IWANT or an early GRAFT.
+    pub(super) fn add_behaviour_penalty(&mut self) {
         self.behaviour += 1.0;
     }
 
-    /// Keeps only what speaks against a peer that has left; false if there is nothing.
+    /// Keeps only the penalties of a disconnected peer; `false` if there are none.
     pub(super) fn keep_faults(&mut self) -> bool {
         self.topics.retain(|_, on| {
-            *on = OnTopic { invalid: on.invalid, ..OnTopic::default() };
+            *on = TopicCounters { invalid: on.invalid, ..TopicCounters::default() };
             on.invalid > 0.0
         });
         !self.topics.is_empty() || self.behaviour > 0.0
     }
 
-    /// An epoch has passed.
+    /// Decays by one epoch.
     pub(super) fn decay(&mut self) {
         let fade = |counter: &mut f64, factor: f64| {
             *counter = Some(*counter * factor).filter(|left| *left >= DECAY_TO_ZERO).unwrap_or(0.0);
@@ -122,9 +122,9 @@ impl Conduct {
         fade(&mut self.behaviour, decay(BEHAVIOUR_EPOCHS));
     }
 
-    /// The score of a peer whose address has `surplus` peers more than one may have.
+    /// The peer's score. `surplus`: peers at its IP address above the limit.
     pub(super) fn score(&self, surplus: u32, now: Instant) -> f64 {
-        let of_topic = |on: &OnTopic| {
+        let of_topic = |on: &TopicCounters| {
             let meshed =
                 on.meshed_since.map_or(0.0, |since| now.saturating_duration_since(since).as_secs_f64());
             let quanta = (meshed / MESH_QUANTUM_SECONDS).floor().min(MESH_CAP);
@@ -157,17 +157,17 @@ mod tests {
         Topic { fork: SsvFork::Alan, subnet: SubnetId::new(subnet).unwrap() }
     }
 
-    fn score(conduct: &Conduct) -> f64 {
+    fn score(conduct: &ScoreCounters) -> f64 {
         conduct.score(0, Instant::now())
     }
 
     #[test]
     fn behaviour_and_addresses_weigh_as_documented() {
-        let mut conduct = Conduct::default();
-        (0..6).for_each(|_| conduct.misbehaved());
+        let mut conduct = ScoreCounters::default();
+        (0..6).for_each(|_| conduct.add_behaviour_penalty());
         near(score(&conduct), 0.0, 0.0);
         near(conduct.score(2, Instant::now()), -32.72 * 4.0, 1e-9);
-        conduct.misbehaved();
+        conduct.add_behaviour_penalty();
         near(score(&conduct), -8.986_961, 1e-6);
         conduct.decay();
         near(conduct.behaviour, 7.0 * 0.630_957, 1e-5);
@@ -180,7 +180,7 @@ mod tests {
         for (row, (cap, weight)) in TABLE.iter().zip(caps.into_iter().zip(weights)) {
             let loads: Vec<_> =
                 (0..row.0).map(|_| CommitteeLoad { operators: row.1, validators: row.2 }).collect();
-            let (ours, mut conduct) = (first_deliveries_cap(&MAINNET, &loads), Conduct::default());
+            let (ours, mut conduct) = (first_deliveries_cap(&MAINNET, &loads), ScoreCounters::default());
             near(ours, cap, 6e-4);
             conduct.delivered_first(topic(1), ours);
             near(score(&conduct) / 0.03125, weight, 6e-5);
@@ -192,9 +192,9 @@ mod tests {
 
     #[test]
     fn merit_is_capped_on_each_topic_and_in_all() {
-        let (mut conduct, now) = (Conduct::default(), Instant::now());
+        let (mut conduct, now) = (ScoreCounters::default(), Instant::now());
         let later = now + Duration::from_secs(7200);
-        conduct.meshed(topic(0), Some(now));
+        conduct.set_meshed_since(topic(0), Some(now));
         near(conduct.score(0, now + Duration::from_secs(35)), 0.03125 * 2.0 * 0.033_333, 1e-6);
         (0..9).for_each(|_| conduct.delivered_first(topic(0), 2.0));
         near(conduct.score(0, later), 2.8125, 1e-9);
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn twenty_rejected_messages_on_one_topic_reach_the_graylist_and_are_forgotten_in_time() {
-        let mut conduct = Conduct::default();
+        let mut conduct = ScoreCounters::default();
         let scores: Vec<_> = (0..20)
             .map(|_| {
                 conduct.delivered_invalid(topic(1));

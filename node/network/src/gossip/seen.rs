@@ -1,21 +1,22 @@
-//! The messages seen in the last 385 s. Each has two keys of some 25 bytes, one for its data and one for its id.
+//! The messages seen in the last 385 s. Each has two keys of about 25 bytes: for its data and for its ID.
 //!
-//! **Bound**: [`MAX_SEEN`]; beyond it the oldest heartbeat's are forgotten early. A late copy of one is then validated again.
+//! **Bound**: [`MAX_SEEN`]; beyond it the oldest keys are evicted early. A late duplicate is then validated
+//! again.
 
 use std::collections::{HashSet, VecDeque};
 
 use super::message_id::Key;
 use super::params::SEEN_HEARTBEATS;
 
-/// Keys: three times what the whole main network says in that time.
+/// Max keys: three times what all of mainnet produces in 385 s.
 const MAX_SEEN: usize = 1 << 22;
-/// One large table would stall all gossip for milliseconds whenever it is rebuilt.
+/// Sharded, since rehashing one large table would stall gossip for milliseconds.
 const SHARDS: usize = 256;
 
 pub(super) struct Seen {
     shards: Box<[HashSet<Key>; SHARDS]>,
     rejected: HashSet<Key>,
-    /// By heartbeat, the oldest first; without the present one.
+    /// Keys of past heartbeats, the oldest first.
     past: VecDeque<Box<[Key]>>,
     present: Vec<Key>,
     count: usize,
@@ -53,7 +54,7 @@ impl Seen {
         self.shards[shard(key)].remove(&key);
     }
 
-    /// Notes that a message that was seen is invalid; or, by the key of an id, that what came under it is not passed on.
+    /// Marks a seen message as invalid; or, given an ID's key, notes that its message was not relayed.
     pub(super) fn reject(&mut self, key: Key) {
         if self.contains(key) {
             self.rejected.insert(key);

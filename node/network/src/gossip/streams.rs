@@ -1,4 +1,5 @@
-//! The gossip streams of one connection: one that we write and one that the peer writes, each served by a task.
+//! The gossip streams of one connection: one that we write and one that the peer writes, each served by a
+//! task.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -17,13 +18,13 @@ use libp2p::{PeerId, Stream};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 
-use super::assembly::{Assembly, READ};
+use super::assembly::{Assembly, READ_SIZE};
 use super::router::SharedRouter;
 use crate::peers::table::Direction;
 
 /// The version with IDONTWANT.
 const NEWEST: &str = "/meshsub/1.2.0";
-/// Streams that we open on one connection. After that it is ended, and the peer dialled again.
+/// Max streams that we open per connection. After that we close it and dial the peer again.
 const MAX_STREAMS: u8 = 5;
 
 /// Negotiates a version of gossipsub.
@@ -59,27 +60,27 @@ impl OutboundUpgrade<Stream> for Meshsub {
     }
 }
 
-/// Why we cannot speak on a connection.
+/// Why we cannot send on a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Silenced {
+pub(crate) enum SendFailure {
     /// The peer does not speak gossipsub.
     NotSupported,
     /// Our stream broke too often.
     StreamsUsedUp,
 }
 
-/// One connection, as its tasks know it.
+/// Context for a connection's tasks.
 #[derive(Clone)]
-pub(super) struct Line {
+pub(super) struct ConnectionContext {
     pub router: SharedRouter,
     pub peer: PeerId,
     pub link: ConnectionId,
 }
 
-impl Line {
-    /// Reads until the stream ends or has a length that no RPC may have.
+impl ConnectionContext {
+    /// Reads until the stream ends or an RPC's length is invalid.
     async fn read(&self, mut stream: Stream) -> io::Result<()> {
-        self.router.lock().speaks(&self.peer, Instant::now());
+        self.router.lock().on_inbound_stream(&self.peer, Instant::now());
         let _open = self.router.lock().links.stream_opened(&self.peer, self.link, Direction::Inbound);
         let mut assembly = Assembly::new(self.router.lock().unfinished.clone());
         loop {
@@ -92,7 +93,7 @@ impl Line {
                     return Ok(());
                 }
                 let take = |bytes: &[u8]| router.receive(&self.peer, bytes, now).map(<[u8]>::len);
-                assembly.came(came, now, take).map_err(io::Error::other)?;
+                assembly.advance(came, now, take).map_err(io::Error::other)?;
             }
             if is_full {
                 tokio::task::yield_now().await;
@@ -100,18 +101,24 @@ impl Line {
         }
     }
 
-    /// Writes our topics, and then whatever waits for the peer.
+    /// Writes our topics, and then the peer's queued messages.
     async fn write(&self, mut stream: Stream, version: &str) -> io::Result<()> {
         let mut buffer = Vec::new();
-        let opened =
-            self.router.lock().opened(&self.peer, self.link, version == NEWEST, &mut buffer, Instant::now());
+        let opened = self.router.lock().on_outbound_stream(
+            &self.peer,
+            self.link,
+            version == NEWEST,
+            &mut buffer,
+            Instant::now(),
+        );
         let Some(waker) = opened else { return Ok(()) };
         let _open = self.router.lock().links.stream_opened(&self.peer, self.link, Direction::Outbound);
-        while self.router.lock().take(&self.peer, self.link, &mut buffer) {
+        while self.router.lock().take_next_write(&self.peer, self.link, &mut buffer) {
             if buffer.is_empty() {
                 stream.flush().await?;
-                buffer.shrink_to(READ);
-                // Nobody answers on this stream, so a read ends only with the stream. A write would notice that too, and lose what it carries.
+                buffer.shrink_to(READ_SIZE);
+                // The peer never writes here, so a read only detects the stream's end. A write would detect
+                // it too, but lose its data.
                 let mut byte = [0];
                 tokio::select! {
                     biased;
@@ -127,20 +134,21 @@ impl Line {
     }
 }
 
-/// Opens and takes the streams of one connection. Their tasks end with it.
+/// Opens and accepts a connection's streams. Drop ends their tasks.
 pub(crate) struct Handler {
-    line: Line,
+    connection: ConnectionContext,
     reader: Option<AbortOnDropHandle<()>>,
-    /// Ends with whether its stream broke.
+    /// Yields whether its stream broke.
     writer: Option<AbortOnDropHandle<bool>>,
     streams: u8,
-    events: VecDeque<ConnectionHandlerEvent<Meshsub, (), Silenced>>,
+    events: VecDeque<ConnectionHandlerEvent<Meshsub, (), SendFailure>>,
 }
 
 impl Handler {
     /// A mute connection receives but does not send.
-    pub(super) fn new(line: Line, is_mute: bool) -> Self {
-        let mut handler = Self { line, reader: None, writer: None, streams: 0, events: VecDeque::new() };
+    pub(super) fn new(connection: ConnectionContext, is_mute: bool) -> Self {
+        let mut handler =
+            Self { connection, reader: None, writer: None, streams: 0, events: VecDeque::new() };
         if !is_mute {
             handler.open();
         }
@@ -150,7 +158,7 @@ impl Handler {
     fn open(&mut self) {
         self.streams += 1;
         self.events.push_back(if self.streams > MAX_STREAMS {
-            ConnectionHandlerEvent::NotifyBehaviour(Silenced::StreamsUsedUp)
+            ConnectionHandlerEvent::NotifyBehaviour(SendFailure::StreamsUsedUp)
         } else {
             ConnectionHandlerEvent::OutboundSubstreamRequest { protocol: self.listen_protocol() }
         });
@@ -159,7 +167,7 @@ impl Handler {
 
 impl ConnectionHandler for Handler {
     type FromBehaviour = Infallible;
-    type ToBehaviour = Silenced;
+    type ToBehaviour = SendFailure;
     type InboundProtocol = Meshsub;
     type OutboundProtocol = Meshsub;
     type InboundOpenInfo = ();
@@ -169,7 +177,7 @@ impl ConnectionHandler for Handler {
         SubstreamProtocol::new(Meshsub, ())
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ConnectionHandlerEvent<Meshsub, (), Silenced>> {
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ConnectionHandlerEvent<Meshsub, (), SendFailure>> {
         if let Some(Poll::Ready(ended)) = self.writer.as_mut().map(|writer| writer.poll_unpin(cx)) {
             self.writer = None;
             if ended.unwrap_or(true) {
@@ -184,23 +192,27 @@ impl ConnectionHandler for Handler {
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent<'_, Meshsub, Meshsub>) {
-        let line = self.line.clone();
+        let connection = self.connection.clone();
         let ended = |peer: PeerId, error: io::Error| debug!(%peer, %error, "a gossip stream broke");
         if let ConnectionEvent::FullyNegotiatedInbound(opened) = event {
-            // The peer has given up its earlier stream.
+            // Replaces the peer's earlier stream.
             let read = async move {
-                line.read(opened.protocol).await.unwrap_or_else(|error| ended(line.peer, error));
+                connection.read(opened.protocol).await.unwrap_or_else(|error| ended(connection.peer, error));
             };
             self.reader = Some(AbortOnDropHandle::new(tokio::spawn(read)));
         } else if let ConnectionEvent::FullyNegotiatedOutbound(opened) = event {
             let (stream, version) = opened.protocol;
             let write = async move {
-                line.write(stream, version).await.map_err(|error| ended(line.peer, error)).is_err()
+                connection
+                    .write(stream, version)
+                    .await
+                    .map_err(|error| ended(connection.peer, error))
+                    .is_err()
             };
             self.writer = Some(AbortOnDropHandle::new(tokio::spawn(write)));
         } else if let ConnectionEvent::DialUpgradeError(failed) = event {
             if matches!(failed.error, StreamUpgradeError::NegotiationFailed) {
-                self.events.push_back(ConnectionHandlerEvent::NotifyBehaviour(Silenced::NotSupported));
+                self.events.push_back(ConnectionHandlerEvent::NotifyBehaviour(SendFailure::NotSupported));
             } else {
                 self.open();
             }

@@ -1,7 +1,7 @@
-//! Own messages that were published while their topic had no peer: they are sent when one subscribes.
+//! Our messages that were published while their topic had no peer: they are sent when one subscribes.
 //!
-//! No operator sends a message twice, so a cut of some seconds, or a node that has just started, would otherwise cost a duty. Messages expire after
-//! [`MAX_AGE`].
+//! No operator sends a message twice, so a short outage or a fresh start would otherwise cost a duty.
+//! Messages expire after [`MAX_AGE`].
 //!
 //! **Bound**: [`MAX_MESSAGES`] messages and [`MAX_BYTES`] bytes; the oldest are dropped.
 
@@ -12,12 +12,12 @@ use bytes::Bytes;
 
 use crate::topic::Topic;
 
-/// Longer than a committee needs to find itself again after a cut.
+/// Longer than a committee needs to reconnect after an outage.
 const MAX_AGE: Duration = Duration::from_secs(30);
 const MAX_MESSAGES: usize = 1024;
 const MAX_BYTES: usize = 16 * 1024 * 1024;
 
-/// The messages, the oldest first.
+/// Unsent messages, oldest first.
 #[derive(Debug, Default)]
 pub(crate) struct Unsent {
     messages: VecDeque<(Instant, Topic, Bytes)>,
@@ -25,7 +25,7 @@ pub(crate) struct Unsent {
 }
 
 impl Unsent {
-    /// Keeps a message. What does not fit leaves.
+    /// Stores a message, evicting old ones.
     pub(crate) fn keep(&mut self, topic: Topic, data: Bytes, now: Instant) {
         self.bytes = self.bytes.saturating_add(data.len());
         self.messages.push_back((now, topic, data));
@@ -38,7 +38,7 @@ impl Unsent {
         }
     }
 
-    /// Takes out what is kept for a topic and has not expired, with the time since which it waits.
+    /// Removes and returns a topic's unexpired messages, each with its publication time.
     pub(crate) fn take(&mut self, topic: Topic, now: Instant) -> Vec<(Instant, Bytes)> {
         let (taken, left): (VecDeque<_>, _) =
             std::mem::take(&mut self.messages).into_iter().partition(|(_, of, _)| *of == topic);

@@ -1,7 +1,7 @@
-//! The RPCs of gossipsub: protobuf, each behind its length.
+//! Gossipsub's RPCs: length-prefixed protobuf.
 //!
-//! Reading borrows and allocates nothing. A generated decoder would build a structure for every field, and an RPC of 9 MB
-//! may have four million.
+//! Parsing borrows, and allocates nothing. A generated decoder would build a structure for every field, and
+//! an RPC of 9 MB may have four million.
 
 use bytes::Bytes;
 
@@ -31,13 +31,15 @@ mod field {
     pub const SIGNATURE: u64 = 5;
 }
 
-/// Parts of one RPC; libp2p takes 5,000 messages. All gossip waits while an RPC is taken in, and millions of empty parts would need a second.
+/// Max parts per RPC; libp2p allows 5,000 messages. All gossip waits while an RPC is parsed, and millions of
+/// empty parts would take a second.
 const MAX_PARTS: usize = 8192;
 
 /// An RPC, and the bytes after it.
 type Split<'a> = (&'a [u8], &'a [u8]);
 
-/// The first RPC of a stream's bytes; none while it is incomplete. After a fault nobody knows where the next begins, so the stream is lost.
+/// Splits off a stream's first RPC; `None` while incomplete. After an error the next RPC's start is unknown,
+/// so the stream is unusable.
 pub(crate) fn split(stream: &[u8]) -> Result<Option<Split<'_>>, Malformed> {
     let Some((length, rest)) = varint(stream) else {
         return if stream.len() < MAX_VARINT { Ok(None) } else { Err(Malformed) };
@@ -46,7 +48,7 @@ pub(crate) fn split(stream: &[u8]) -> Result<Option<Split<'_>>, Malformed> {
     Ok(rest.split_at_checked(length.ok_or(Malformed)?))
 }
 
-/// The bytes that the first RPC of a stream still lacks, once [`split`] has taken its length.
+/// Bytes still missing from a stream's first RPC, whose length [`split`] has validated.
 pub(crate) fn missing(stream: &[u8]) -> usize {
     let lacking = |(length, rest): (u64, &[u8])| usize::try_from(length).ok()?.checked_sub(rest.len());
     varint(stream).and_then(lacking).unwrap_or(0)
@@ -70,7 +72,7 @@ pub(crate) struct Ids<'a> {
 }
 
 impl Ids<'_> {
-    /// Those that are ids of this network.
+    /// Yields the well-formed IDs.
     pub(crate) fn iter(self) -> impl Iterator<Item = Id> {
         fields(self.within).filter_map(move |field| match field {
             Ok((number, Value::Bytes(id))) if number == self.number => Id::from_bytes(id),
@@ -79,7 +81,7 @@ impl Ids<'_> {
     }
 }
 
-/// One thing that an RPC says. Topics are names.
+/// One part of a gossipsub RPC; topics by name.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Part<'a> {
     Subscription { topic: &'a [u8], joins: bool },
@@ -96,9 +98,9 @@ pub(crate) fn subscriptions(rpc: &[u8]) -> usize {
     fields(rpc).filter(|field| matches!(field, Ok((field::SUBSCRIPTION, _)))).count()
 }
 
-/// Hands the parts of an RPC to `take`, in their order. What later versions add is skipped.
+/// Passes the parts of an RPC to `take`, in order. Unknown fields are skipped.
 ///
-/// So is a part that cannot be read, and all beyond [`MAX_PARTS`]. The error tells of that; the stream can go on.
+/// So are malformed parts, and all beyond [`MAX_PARTS`]. The error reports that; the stream stays usable.
 pub(crate) fn read<'a>(rpc: &'a [u8], mut take: impl FnMut(Part<'a>)) -> Result<(), Malformed> {
     let (mut parts, mut outcome) = (0, Ok(()));
     let mut offer = |part: Result<Part<'a>, Malformed>| {
@@ -151,12 +153,12 @@ fn read_control(kind: u64, within: &[u8]) -> Result<Part<'_>, Malformed> {
     })
 }
 
-/// Bytes of a field with so many bytes in it.
+/// Encoded size of a field of `length` bytes.
 const fn field_size(length: usize) -> usize {
     1 + ((length | 1).ilog2() / 7 + 1) as usize + length
 }
 
-/// A whole RPC behind its length, ready for any peer's stream.
+/// A length-prefixed RPC, ready for any peer's stream.
 pub(crate) type Frame = Bytes;
 
 fn frame(rpc: &[u8]) -> Frame {
@@ -167,8 +169,8 @@ fn frame(rpc: &[u8]) -> Frame {
 }
 
 impl Message<'_> {
-    /// The RPC that has just this message, and the data within it. Nothing is written that was not read, so a forwarder
-    /// cannot make us pass on padding.
+    /// Encodes an RPC with just this message; also returns the data in it. Only known fields are written, so
+    /// a peer cannot make us relay padding.
     pub(crate) fn frame(&self) -> (Frame, Bytes) {
         let some = |number, bytes| Some((number, bytes));
         let parts = [
@@ -195,7 +197,7 @@ impl Message<'_> {
     }
 }
 
-/// Says that we join or leave topics.
+/// Encodes topic joins or leaves.
 pub(crate) fn subscribe<'a>(topics: impl IntoIterator<Item = &'a str>, joins: bool) -> Frame {
     let mut rpc = Vec::new();
     for topic in topics {
@@ -314,7 +316,8 @@ mod tests {
 
     #[test]
     fn a_part_that_cannot_be_read_takes_no_other_with_it() {
-        // Messages with the data 1, with wire type 6, and with the data 2; a GRAFT with wire type 6, and a plain one.
+        // Messages with the data 1, with wire type 6, and with the data 2; a GRAFT with wire type 6, and a
+        // plain one.
         let rpc = hex::decode(concat!("1203120101", "12017e", "1203120102", "1a051a017e1a00")).unwrap();
         let mut parts = Vec::new();
         assert_eq!(read(&rpc, |part| parts.push(part)), Err(Malformed));

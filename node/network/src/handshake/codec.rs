@@ -1,8 +1,9 @@
-//! The handshake stream `/ssv/info/0.0.1`: raw envelope bytes, no length prefix, the end of the stream is the end of the
-//! message.
+//! The handshake stream `/ssv/info/0.0.1`: raw envelope bytes, no length prefix, the end of the stream is the
+//! end of the message.
 //!
-//! The dialer writes, closes its half and reads; the listener reads to the end, writes, closes. The half-close is done by
-//! libp2p's request-response after each write. Source: ssv `network/peers/connections/handshaker.go`.
+//! The dialer writes, closes its half and reads; the listener reads to the end, writes, closes. The
+//! half-close is done by libp2p's request-response after each write. Source: ssv
+//! `network/peers/connections/handshaker.go`.
 
 use std::io;
 
@@ -13,10 +14,11 @@ use libp2p::request_response;
 /// The protocol name.
 pub(crate) const PROTOCOL: StreamProtocol = StreamProtocol::new("/ssv/info/0.0.1");
 
-/// The largest envelope we read. Implementations keep it under 1024 bytes; four times that leaves room for long versions.
+/// Max envelope size. Implementations stay under 1024 bytes; four times that leaves room for long version
+/// strings.
 const MAX_ENVELOPE_BYTES: u64 = 4096;
 
-/// Carries envelopes as they are.
+/// Passes raw envelope bytes.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct EnvelopeCodec;
 

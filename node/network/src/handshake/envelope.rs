@@ -1,7 +1,8 @@
-//! The signed envelope around NodeInfo: a libp2p signed envelope with the domain string `ssv` and the type `ssv/nodeinfo`.
+//! The signed envelope around NodeInfo: a libp2p signed envelope with the domain string `ssv` and the type
+//! `ssv/nodeinfo`.
 //!
-//! Like the Go node, we take any type and any signer from a peer. It is the connection that proves who speaks, and what a peer says
-//! is noted for that peer alone.
+//! Like the Go node, we accept any type and any signer. The connection authenticates the peer, and its claims
+//! are recorded for that peer alone.
 //!
 //! Source: ssv `network/records/node_info.go`, go-libp2p `core/record/envelope.go`.
 
@@ -33,7 +34,7 @@ mod key_type {
     pub const ECDSA: u64 = 3;
 }
 
-/// Why an envelope could not be made, or is not believed.
+/// Why an envelope cannot be signed or verified.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EnvelopeError {
     #[error("the network key cannot sign: {0}")]
@@ -46,7 +47,7 @@ pub(crate) enum EnvelopeError {
     Info(#[from] InfoError),
 }
 
-/// Signs our own description.
+/// Signs our `NodeInfo`.
 pub(crate) fn seal(key: &Keypair, info: &NodeInfo) -> Result<Vec<u8>, EnvelopeError> {
     seal_payload(key, info.encode()?)
 }
@@ -56,7 +57,7 @@ pub(crate) fn seal_payload(key: &Keypair, payload: Vec<u8>) -> Result<Vec<u8>, E
     Ok(envelope.into_protobuf_encoding())
 }
 
-/// Reads a peer's description.
+/// Verifies a peer's envelope.
 pub(crate) fn open(bytes: &[u8]) -> Result<NodeInfo, EnvelopeError> {
     let (envelope, mut key) = (Record::read(bytes)?, Record::default());
     for field in fields(bytes) {
@@ -72,20 +73,21 @@ pub(crate) fn open(bytes: &[u8]) -> Result<NodeInfo, EnvelopeError> {
         put_varint(&mut signed, part.len() as u64);
         signed.extend_from_slice(part);
     }
-    // An enum of protobuf has 32 bits.
+    // Protobuf enums have 32 bits.
     let fits = match key_type & u64::from(u32::MAX) {
         key_type::SECP256K1 => fits_secp256k1(key, &signed, signature),
         key_type::ED25519 => {
             ed25519::PublicKey::try_from_bytes(key).is_ok_and(|key| key.verify(&signed, signature))
         }
-        // We have no code for these. A check would keep nobody out, since any key may sign.
+        // We cannot verify these. A check would keep nobody out, since any key may sign.
         key_type::RSA | key_type::ECDSA => true,
         _ => false,
     };
     if fits { Ok(NodeInfo::decode(payload)?) } else { Err(EnvelopeError::Signature) }
 }
 
-/// Go also takes a key in the hybrid form, which is the uncompressed one with another first byte, and a signature with a high s.
+/// Verifies like Go, which also accepts a key in hybrid form (uncompressed, with another first byte) and a
+/// high-s signature.
 fn fits_secp256k1(key: &[u8], signed: &[u8], signature: &[u8]) -> bool {
     let key = if let [6 | 7, point @ ..] = key { &[&[4], point].concat() } else { key };
     let read = secp256k1::PublicKey::try_from_bytes(key).ok().zip(Signature::from_der(signature).ok());

@@ -1,7 +1,8 @@
 //! NodeInfo: what two nodes tell each other first, as JSON inside the signed envelope.
 //!
-//! One member `Entries` with three strings: an empty one (once the fork version), the network id (`0x` and the domain in hex)
-//! and the metadata, itself JSON in a string. Source: ssv `network/records/{node_info,metadata}.go`.
+//! One member `Entries` with three strings: an empty one (once the fork version), the network id (`0x` and
+//! the domain in hex) and the metadata, itself JSON in a string. Source: ssv
+//! `network/records/{node_info,metadata}.go`.
 
 use serde::Serialize;
 use types::DomainType;
@@ -9,16 +10,16 @@ use types::DomainType;
 use super::json::Object;
 use crate::subnets::SubnetBits;
 
-/// A node's own description.
+/// A handshake's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NodeInfo {
-    /// `0x` and eight hex digits. Kept as text: equality of the text is the rule.
+    /// `0x` and eight hex digits. Kept as text, since it is compared as text.
     pub network_id: String,
-    /// Absent from a peer that sent none; it has no known subnets then.
+    /// `None` if the peer sent none; its subnets are then unknown.
     pub metadata: Option<Metadata>,
 }
 
-/// The optional part.
+/// Versions, subnets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Metadata {
     pub node_version: String,
@@ -71,7 +72,7 @@ impl NodeInfo {
         Ok(serde_json::to_vec(&WireInfo { entries })?)
     }
 
-    /// Reads a payload. Surplus entries are ignored.
+    /// Parses a payload. Extra entries are ignored.
     pub(crate) fn decode(payload: &[u8]) -> Result<Self, InfoError> {
         let entries = Object::read(&String::from_utf8_lossy(payload))?.texts("Entries")?;
         let [_, network_id, rest @ ..] = entries.as_slice() else {
@@ -88,7 +89,7 @@ impl NodeInfo {
 }
 
 impl Metadata {
-    /// The Go node keeps a peer whose subnets are no hex, as one without any.
+    /// Parses metadata. As in the Go node, bad subnet hex means no subnets.
     fn decode(text: &str) -> Result<Self, InfoError> {
         let object = Object::read(text)?;
         Ok(Self {

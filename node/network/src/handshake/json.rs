@@ -1,14 +1,14 @@
-//! A JSON object as Go's `encoding/json` reads it into a struct, which takes more than serde does.
+//! Parses a JSON object as Go's `encoding/json` does, which is more lenient than serde.
 //!
-//! Names match in any case. A member may be missing, or repeated; then the last counts, but `null` leaves a string as it was.
-//! Half a surrogate pair is replaced, not refused.
+//! Names match in any case. A member may be missing, or repeated; then the last counts, but `null` leaves a
+//! string as it was. Half a surrogate pair is replaced, not refused.
 
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-/// The members, in their order.
+/// A JSON object, in order.
 pub(super) struct Object<'a>(Vec<(Text, &'a RawValue)>);
 
 impl<'a> Object<'a> {
@@ -16,7 +16,8 @@ impl<'a> Object<'a> {
         serde_json::from_str(json)
     }
 
-    /// The values under a name. Go folds case by Unicode, where the long s is an s; so is the Kelvin sign a k, which no name here has.
+    /// Values of the members called `name`. Go folds case by Unicode: the long s is an s, the Kelvin sign a k
+    /// (no name here has one).
     fn values<T: Deserialize<'a>>(&self, name: &str) -> impl Iterator<Item = serde_json::Result<Option<T>>> {
         let members = self
             .0
@@ -25,13 +26,14 @@ impl<'a> Object<'a> {
         members.map(|&(_, value)| serde_json::from_str(value.get()))
     }
 
-    /// A string; empty if there is none.
+    /// A string member; empty if absent.
     pub(super) fn text(&self, name: &str) -> serde_json::Result<String> {
         self.values::<Text>(name)
             .try_fold(String::new(), |before, value| Ok(value?.map_or(before, |text| text.0)))
     }
 
-    /// A list of strings. Go reads a repeated one into the memory of the earlier ones, and a `null` in it shows what was there.
+    /// A string list member. Go decodes a repeated list over the earlier one, so a `null` in it keeps the
+    /// earlier element.
     pub(super) fn texts(&self, name: &str) -> serde_json::Result<Vec<String>> {
         let (mut texts, mut length) = (Vec::new(), 0);
         for list in self.values::<Vec<Option<Text>>>(name) {
@@ -67,7 +69,7 @@ impl<'a> Deserialize<'a> for Object<'a> {
     }
 }
 
-/// A string, asked for as bytes: only so does serde_json take half a surrogate pair.
+/// A string parsed as bytes, so that `serde_json` accepts half a surrogate pair.
 struct Text(String);
 
 impl<'de> Deserialize<'de> for Text {

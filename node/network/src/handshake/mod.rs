@@ -1,4 +1,5 @@
-//! The handshake: each side tells its network and its subnets under its own signature, and leaves if they do not fit.
+//! The handshake: each side sends its signed network ID and subnets, and disconnects if the other's do not
+//! match.
 
 pub(crate) mod codec;
 pub(crate) mod envelope;

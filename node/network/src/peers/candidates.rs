@@ -1,11 +1,12 @@
-//! Whom to dial next: nodes that discovery found, with what came of earlier attempts.
+//! Chooses which discovered nodes to dial, and tracks failed attempts.
 //!
-//! Our policy, different from the Go node's: a found node is dialled at once if there is room, best first; beyond the target only one
-//! that covers a subnet of ours without any peer. A failed dial waits 2 s, doubling up to 5 min; up to 30 s for a bootnode, since a
-//! small network may know no other way in, for a kept peer while there is no peer, and for a node on a subnet of ours that has fewer than three peers, so that a
-//! committee that was cut off is together again soon. A node that opens a discovery session is there, and its wait is over. The pool holds 2048
-//! nodes, the least recently seen falls out; what was not seen for 30 min is swept. Bootnodes stay: they are as many as are configured, and
-//! anybody can make up 2048 others.
+//! Our policy differs from the Go node's: a found node is dialled at once if there is room, best first;
+//! beyond the target only if it covers a subnet of ours that has no peer. A failed dial backs off 2 s,
+//! doubling up to 5 min. The cap is 30 s for a bootnode, since a small network may have no other way in; for
+//! a saved peer while we have no peer; and for a node on a subnet of ours with fewer than three peers, so
+//! that a split committee reconnects soon. A node that opens a discovery session is online, so its backoff
+//! ends. The pool holds 2048 nodes, evicting the least recently seen, and any not seen for 30 min. Bootnodes
+//! stay: the configuration limits their number, and anyone can make up 2048 other nodes.
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
@@ -34,14 +35,14 @@ pub(crate) struct Found {
     pub how: Sighting,
 }
 
-/// How a node came to our notice.
+/// How we learned of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sighting {
-    /// By the configuration.
+    /// Configured bootnode.
     Bootnode,
-    /// Another node told of it.
+    /// Reported by a node.
     Reported,
-    /// It spoke to us.
+    /// Seen directly.
     Live,
 }
 
@@ -50,9 +51,9 @@ struct Candidate {
     addresses: Vec<Multiaddr>,
     subnets: SubnetBits,
     failures: u32,
-    /// No dial before then, after a failed one or a disagreement.
+    /// Earliest next dial, after a failure, a ban or a mismatch.
     not_before: Instant,
-    /// Set while we leave the node alone for what it is, not for what became of a dial.
+    /// Set if the wait is due to a ban or a network mismatch, not to a failed dial.
     rests: bool,
     seen: Instant,
 }
@@ -60,13 +61,13 @@ struct Candidate {
 /// How much room there is for new connections.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Room {
-    /// Connections missing to the target.
+    /// Connections short of the target.
     pub vacant: usize,
-    /// Connections allowed beyond it, for peers that cover a dead subnet.
+    /// Extra connections allowed, for peers on a subnet that has none.
     pub overflow: usize,
 }
 
-/// The pool.
+/// Dial pool
 #[derive(Debug)]
 pub(crate) struct Candidates {
     bootnodes: HashMap<PeerId, Candidate>,
@@ -89,8 +90,8 @@ impl Candidates {
         self.bootnodes.contains_key(peer) || self.pool.contains(peer)
     }
 
-    /// Remembers a node, and says whether it was not known. A new address forgets earlier failures.
-    pub(crate) fn found(&mut self, found: Found, now: Instant) -> bool {
+    /// Records a node; returns whether it is new. A new address resets its earlier failures.
+    pub(crate) fn note_found(&mut self, found: Found, now: Instant) -> bool {
         if found.how == Sighting::Bootnode
             && let Some(known) = self.pool.pop(&found.peer)
         {
@@ -127,7 +128,7 @@ impl Candidates {
         }
     }
 
-    /// The dial did not lead to a connection. `needed` says whether we need a node on these subnets.
+    /// Backs off after a failed dial. `needed` says whether we need a node on the given subnets.
     pub(crate) fn failed(&mut self, peer: &PeerId, now: Instant, needed: impl Fn(SubnetBits) -> bool) {
         let bootnode = self.bootnodes.contains_key(peer);
         if let Some(candidate) = self.known(peer) {
@@ -139,7 +140,7 @@ impl Candidates {
         }
     }
 
-    /// The connection stands: earlier failures are forgotten.
+    /// Resets a node's failures once it is connected.
     pub(crate) fn connected(&mut self, peer: &PeerId) {
         if let Some(candidate) = self.known(peer) {
             candidate.failures = 0;
@@ -147,16 +148,16 @@ impl Candidates {
         }
     }
 
-    /// Leaves the node alone for a while.
-    pub(crate) fn rest(&mut self, peer: &PeerId, until: Instant) {
+    /// Postpones dials to the node.
+    pub(crate) fn postpone(&mut self, peer: &PeerId, until: Instant) {
         if let Some(candidate) = self.known(peer) {
             candidate.not_before = candidate.not_before.max(until);
             candidate.rests = true;
         }
     }
 
-    /// Chooses whom to dial now, best first. `busy` says who is connected or being dialled already. The chosen are not offered
-    /// again before the first wait is over, whatever becomes of the dial.
+    /// Chooses the nodes to dial now, best first. `busy` says which are connected or being dialled. A chosen
+    /// node is not offered again for `FIRST_WAIT`, whatever the dial's result.
     pub(crate) fn choose(
         &mut self,
         now: Instant,
@@ -182,7 +183,8 @@ impl Candidates {
         chosen
     }
 
-    /// As [`Self::choose`], but so many of those on any of these subnets, by lot: whoever states most subnets gains nothing by it.
+    /// Like [`Self::choose`], but draws up to `most` random nodes on these subnets, so claiming many subnets
+    /// gains a node nothing.
     pub(crate) fn draw(
         &mut self,
         now: Instant,
@@ -196,7 +198,7 @@ impl Candidates {
         due.into_iter().take(most).filter_map(|(peer, _)| self.take(peer, now)).collect()
     }
 
-    /// Who may be dialled now.
+    /// Nodes dialable now.
     fn due(&self, now: Instant, busy: impl Fn(&PeerId) -> bool) -> Vec<(PeerId, SubnetBits)> {
         self.bootnodes
             .iter()
@@ -206,18 +208,18 @@ impl Candidates {
             .collect()
     }
 
-    /// Gives a node out to be dialled.
+    /// Claims a node for dialling.
     fn take(&mut self, peer: PeerId, now: Instant) -> Option<(PeerId, Vec<Multiaddr>)> {
         let candidate = match self.bootnodes.get_mut(&peer) {
             Some(bootnode) => bootnode,
-            // To be chosen is not to be seen.
+            // Peek: do not count it as seen.
             None => self.pool.peek_mut(&peer)?,
         };
         candidate.not_before = now + FIRST_WAIT;
         Some((peer, candidate.addresses.clone()))
     }
 
-    /// Forgets what was not seen for long; bootnodes stay.
+    /// Evicts nodes not seen for long; bootnodes stay.
     pub(crate) fn sweep(&mut self, now: Instant) {
         let stale: Vec<PeerId> = self
             .pool
@@ -255,7 +257,7 @@ mod tests {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let (both, first, other) = (found(&[1, 2]), found(&[1]), found(&[9]));
         for node in [&other, &first, &both] {
-            pool.found(node.clone(), now);
+            pool.note_found(node.clone(), now);
         }
         let room = Room { vacant: 3, overflow: 0 };
         assert_eq!(choose(&mut pool, now, room, &[1, 2]), [both.peer, first.peer, other.peer]);
@@ -267,8 +269,8 @@ mod tests {
     fn beyond_the_target_only_a_dead_subnet_justifies_a_dial() {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let (needed, unneeded) = (found(&[1]), found(&[9]));
-        pool.found(needed.clone(), now);
-        pool.found(unneeded, now);
+        pool.note_found(needed.clone(), now);
+        pool.note_found(unneeded, now);
         assert_eq!(choose(&mut pool, now, Room { vacant: 0, overflow: 5 }, &[1]), [needed.peer]);
     }
 
@@ -278,7 +280,7 @@ mod tests {
             let (mut now, mut pool) = (Instant::now(), Candidates::new());
             let how = if bootnode { Sighting::Bootnode } else { Sighting::Reported };
             let node = Found { how, ..found(&[1]) };
-            pool.found(node.clone(), now);
+            pool.note_found(node.clone(), now);
             let room = Room { vacant: 1, overflow: 0 };
             for attempt in 0..12 {
                 pool.failed(&node.peer, now, |subnets| needed && subnets == bits(&[1]));
@@ -295,9 +297,12 @@ mod tests {
     fn a_new_address_is_tried_at_once() {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let node = found(&[1]);
-        pool.found(node.clone(), now);
+        pool.note_found(node.clone(), now);
         pool.failed(&node.peer, now, |_| false);
-        pool.found(Found { addresses: vec!["/ip4/127.0.0.1/tcp/2".parse().unwrap()], ..node.clone() }, now);
+        pool.note_found(
+            Found { addresses: vec!["/ip4/127.0.0.1/tcp/2".parse().unwrap()], ..node.clone() },
+            now,
+        );
         assert_eq!(choose(&mut pool, now, Room { vacant: 1, overflow: 0 }, &[1]), [node.peer]);
     }
 
@@ -305,17 +310,17 @@ mod tests {
     fn a_node_that_speaks_is_tried_at_once_unless_it_is_left_alone() {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let (node, room) = (found(&[1]), Room { vacant: 1, overflow: 0 });
-        pool.found(node.clone(), now);
+        pool.note_found(node.clone(), now);
         pool.failed(&node.peer, now, |_| false);
-        pool.found(node.clone(), now);
+        pool.note_found(node.clone(), now);
         assert_eq!(choose(&mut pool, now, room, &[1]), []);
         let live = Found { how: Sighting::Live, ..node.clone() };
-        pool.found(live.clone(), now);
+        pool.note_found(live.clone(), now);
         assert_eq!(choose(&mut pool, now, room, &[1]), [node.peer]);
 
         pool.failed(&node.peer, now, |_| false);
-        pool.rest(&node.peer, now + Duration::from_secs(60));
-        pool.found(live, now);
+        pool.postpone(&node.peer, now + Duration::from_secs(60));
+        pool.note_found(live, now);
         assert_eq!(choose(&mut pool, now + Duration::from_secs(59), room, &[1]), []);
         assert_eq!(choose(&mut pool, now + Duration::from_secs(60), room, &[1]), [node.peer]);
     }
@@ -324,8 +329,8 @@ mod tests {
     fn old_nodes_are_swept_and_bootnodes_stay() {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let (stranger, bootnode) = (found(&[1]), Found { how: Sighting::Bootnode, ..found(&[]) });
-        pool.found(stranger, now);
-        pool.found(bootnode.clone(), now);
+        pool.note_found(stranger, now);
+        pool.note_found(bootnode.clone(), now);
         let later = now + LIFETIME + Duration::from_secs(1);
         pool.sweep(later);
         assert_eq!(choose(&mut pool, later, Room { vacant: 9, overflow: 0 }, &[1]), [bootnode.peer]);
@@ -336,11 +341,11 @@ mod tests {
         let (now, mut pool) = (Instant::now(), Candidates::new());
         let bootnode = Found { how: Sighting::Bootnode, ..found(&[]) };
         let told_first = found(&[]);
-        pool.found(bootnode.clone(), now);
-        pool.found(told_first.clone(), now);
-        pool.found(Found { how: Sighting::Bootnode, ..told_first.clone() }, now);
+        pool.note_found(bootnode.clone(), now);
+        pool.note_found(told_first.clone(), now);
+        pool.note_found(Found { how: Sighting::Bootnode, ..told_first.clone() }, now);
         for _ in 0..POOL.get() + 10 {
-            pool.found(found(&[1]), now);
+            pool.note_found(found(&[1]), now);
         }
         assert_eq!(pool.pool.len(), POOL.get());
         let everybody = Room { vacant: 2 * POOL.get(), overflow: 0 };

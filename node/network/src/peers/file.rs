@@ -1,5 +1,5 @@
-//! What is remembered of peers over a restart. One file has the kept peers, one a line, as the time of the last contact and the signed
-//! record. Another beside it has the backoffs of gossip, which change often and matter for a minute.
+//! Saves peer state across restarts. One file has a line per peer: the time of the last contact and its ENR.
+//! A second file beside it has the gossip backoffs, which change often and matter for a minute.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -10,16 +10,16 @@ use discv5::Enr;
 use tracing::warn;
 
 use super::kept::{Kept, KeptPeers, MAX_KEPT};
-use super::saved::{self, Content, Saved};
+use super::saved::{self, Content, SavedFile};
 use crate::gossip::router::SharedRouter;
 
-/// No more is read: a line has some 400 bytes at most.
+/// Read limit; a line has at most about 400 bytes.
 const MAX_BYTES: u64 = 128 * 1024;
-/// The same for backoffs, whose lines have some 100.
+/// Read limit for backoffs, at ~100 bytes a line.
 const MAX_BACKOFF_BYTES: u64 = 512 * 1024;
-/// The pause after a write doubles: the first peers are saved at once, and the coming and going of later ones seldom.
+/// The delay between writes doubles: the first peers are saved at once, and later changes only rarely.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(5 * 60));
-/// A node that crashes again and again knows nearly all of its backoffs, and one that has run for long most of them.
+/// Write delays for backoffs: a crash-looping node keeps nearly all of them, and a long-running one most.
 const BACKOFF_PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
 impl Content for KeptPeers {
@@ -42,15 +42,15 @@ impl Content for SharedRouter {
     }
 }
 
-/// Both files.
+/// Peer files.
 pub(crate) struct PeersFile {
-    peers: Saved,
-    backoffs: Saved,
+    peers: SavedFile,
+    backoffs: SavedFile,
     router: SharedRouter,
 }
 
 impl PeersFile {
-    /// The files, and the kept peers whose records are `ours`. The router gets its backoffs.
+    /// Loads the saved peers whose ENRs pass `ours`, and restores the router's backoffs.
     pub(crate) async fn open(
         path: PathBuf,
         router: SharedRouter,
@@ -73,7 +73,7 @@ impl PeersFile {
                 warn!(file = %beside.display(), %error, "cannot read the gossip backoffs; starting without them");
             }
         }
-        let (peers, backoffs) = (Saved::new(path, PAUSES), Saved::new(beside, BACKOFF_PAUSES));
+        let (peers, backoffs) = (SavedFile::new(path, PAUSES), SavedFile::new(beside, BACKOFF_PAUSES));
         (Self { peers, backoffs, router }, kept)
     }
 
@@ -83,13 +83,13 @@ impl PeersFile {
         self.backoffs.save_if_due(&self.router, now);
     }
 
-    /// Writes what is not written yet.
+    /// Writes any unsaved changes.
     pub(crate) async fn close(self, kept: &KeptPeers) {
         futures::future::join(self.peers.close(kept), self.backoffs.close(&self.router)).await;
     }
 }
 
-/// None for a damaged line.
+/// Parses one saved peer.
 fn parse(line: &str) -> Option<Kept> {
     let (seen, record) = line.split_once(' ')?;
     Some(Kept { seen: seen.parse().ok()?, record: record.parse().ok()? })
@@ -118,8 +118,8 @@ mod tests {
 
     #[tokio::test]
     async fn backoffs_are_saved_while_the_node_runs_and_when_it_stops() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, peer, kept) = (folder.path().join("peers.txt"), PeerId::random(), one_peer());
+        let dir = tempfile::tempdir().unwrap();
+        let (path, peer, kept) = (dir.path().join("peers.txt"), PeerId::random(), one_peer());
         for (name, is_killed) in [("ssv.v2.1", true), ("ssv.v2.2", false)] {
             let ((mut file, _), now) = (open(path.clone()).await, Instant::now());
             file.router.lock().add_peer(peer, false, None, now);
@@ -141,15 +141,15 @@ mod tests {
     fn one_peer() -> KeptPeers {
         let (mut kept, (peer, record)) =
             (KeptPeers::new(Vec::new()), node(&CombinedKey::generate_secp256k1(), 1));
-        kept.heard_of(peer, &record);
+        kept.note_record(peer, &record);
         kept.connected([peer], 7);
         kept
     }
 
     #[tokio::test]
     async fn a_failed_write_leaves_the_earlier_file_and_is_tried_again() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, obstacle) = (folder.path().join("peers"), folder.path().join("peers.new"));
+        let dir = tempfile::tempdir().unwrap();
+        let (path, obstacle) = (dir.path().join("peers"), dir.path().join("peers.new"));
         let (earlier, later) = (one_peer(), one_peer());
         fs::write(&path, earlier.text()).unwrap();
         fs::create_dir(&obstacle).unwrap();
@@ -169,12 +169,12 @@ mod tests {
 
     #[tokio::test]
     async fn damage_costs_only_the_lines_that_have_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, sound) = (folder.path().join("peers"), one_peer().all());
+        let dir = tempfile::tempdir().unwrap();
+        let (path, sound) = (dir.path().join("peers"), one_peer().all());
         let text = sound[0].record.to_base64();
         let lines = format!("\n7\nsoon {text}\n7 {}\n7 {text}\n", &text[..text.len() - 9]);
         fs::write(&path, [&[0xff, 0][..], lines.as_bytes()].concat()).unwrap();
         assert_eq!(open(path).await.1, sound);
-        assert_eq!(open(folder.path().to_owned()).await.1, []);
+        assert_eq!(open(dir.path().to_owned()).await.1, []);
     }
 }

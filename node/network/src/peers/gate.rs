@@ -1,8 +1,8 @@
-//! The gate in front of the swarm: who may open a connection at all.
+//! The connection gate: decides who may connect at all.
 //!
-//! Before the noise handshake: a leaky bucket per address (unless the rules switch it off). After it: peers that are barred
-//! for a while, because we trimmed them, because their score is bad, or because they are of another network.
-//! Source: ssv `network/peers/connections/conn_gater.go`.
+//! Before the noise handshake: a leaky bucket per IP address (unless the rules switch it off). After it:
+//! temporary bans of peers that we trimmed, that scored badly, flooded us, or delivered no gossip. Source:
+//! ssv `network/peers/connections/conn_gater.go`.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, Ipv6Addr};
@@ -22,8 +22,8 @@ use lru::LruCache;
 
 use crate::drops::{DropReason, Drops};
 
-/// Addresses and barred peers remembered; the least recently used fall out.
-const MEMORY: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
+/// Max IP addresses, and banned peers, kept in each LRU cache.
+const MAX_ENTRIES: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 /// A bucket loses half its capacity in this time.
 const HALF_DRAINED: Duration = Duration::from_secs(30);
 
@@ -41,7 +41,7 @@ impl Buckets {
         let drained = now.saturating_duration_since(since).as_millis() / drop_interval.as_millis().max(1);
         let drained = u32::try_from(drained).unwrap_or(u32::MAX);
         let left = level.saturating_sub(drained);
-        // What has not drained a whole drop yet keeps its age.
+        // Keeps the time elapsed towards the next whole drop.
         let since = if left == 0 { now } else { since + drop_interval.saturating_mul(drained) };
         let admitted = left < self.capacity;
         let level = if admitted { left.saturating_add(1) } else { left };
@@ -59,7 +59,7 @@ pub(crate) enum GateError {
     Barred,
 }
 
-/// The gate. A behaviour that only ever answers yes or no.
+/// A behaviour that only allows or denies connections.
 #[derive(Debug)]
 pub(crate) struct Gate {
     buckets: Option<Buckets>,
@@ -70,11 +70,12 @@ pub(crate) struct Gate {
 impl Gate {
     /// `inbound_capacity`: connections an address may open in a burst; none switches the bucket off.
     pub(crate) fn new(inbound_capacity: Option<u32>, drops: Arc<Drops>) -> Self {
-        let buckets = inbound_capacity.map(|capacity| Buckets { capacity, levels: LruCache::new(MEMORY) });
-        Self { buckets, barred: LruCache::new(MEMORY), drops }
+        let buckets =
+            inbound_capacity.map(|capacity| Buckets { capacity, levels: LruCache::new(MAX_ENTRIES) });
+        Self { buckets, barred: LruCache::new(MAX_ENTRIES), drops }
     }
 
-    /// Refuses the peer until then, in both directions.
+    /// Bans the peer until `until`, in both directions.
     pub(crate) fn bar(&mut self, peer: PeerId, until: Instant) {
         self.barred.push(peer, until);
     }
@@ -92,7 +93,7 @@ impl Gate {
     }
 }
 
-/// What counts as one address in a multiaddr: of IPv6 the /64, since every home has a whole one.
+/// The IP that limits apply to. For IPv6 that is the /64, since every home has a whole one.
 pub(crate) fn origin_of(address: &Multiaddr) -> Option<IpAddr> {
     address.iter().find_map(|part| {
         if let Protocol::Ip4(ip) = part {
@@ -163,7 +164,7 @@ mod tests {
 
     #[test]
     fn eight_connections_in_a_burst_and_four_every_thirty_seconds() {
-        let mut buckets = Buckets { capacity: 8, levels: LruCache::new(MEMORY) };
+        let mut buckets = Buckets { capacity: 8, levels: LruCache::new(MAX_ENTRIES) };
         let (now, ip) = (Instant::now(), IpAddr::V4(Ipv4Addr::LOCALHOST));
         assert!((0..8).all(|_| buckets.admit(ip, now)));
         assert!(!buckets.admit(ip, now));

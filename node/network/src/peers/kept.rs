@@ -1,9 +1,10 @@
-//! The peers that are worth trying again after a restart, so that the bootnodes are not the only way into the network.
+//! The peers to try again after a restart, so that the bootnodes are not the only way into the network.
 //!
-//! A node is kept once it has finished a handshake and its signed record is known. Age is counted from the latest contact with any peer, not from
-//! today: an outage, however long, removes nobody.
+//! A node is kept once it has finished a handshake and its ENR is known. Age is counted from the latest
+//! contact with any peer, not from today: an outage, however long, removes nobody.
 //!
-//! **Bound**: [`MAX_KEPT`] peers, of which the longest unseen falls out, a connected one last, and the records of [`HEARD`] nodes that may become peers.
+//! **Bound**: [`MAX_KEPT`] peers, evicting the longest unseen first and connected ones last, and the ENRs of
+//! [`MAX_HEARD`] nodes that may become peers.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,15 +16,16 @@ use lru::LruCache;
 
 use crate::record;
 
-/// More than a node is usually connected to, and fewer than [`crate::MAX_KNOWN`], which leaves room for what discovery knows.
+/// Max saved peers: above the usual peer count, and below [`crate::MAX_KNOWN`] to leave room for discovery's
+/// nodes.
 pub(crate) const MAX_KEPT: usize = 160;
-const HEARD: NonZeroUsize = NonZeroUsize::new(2048).unwrap();
+const MAX_HEARD: NonZeroUsize = NonZeroUsize::new(2048).unwrap();
 /// Seconds without contact after which a peer is forgotten.
 const LIFETIME: u64 = 14 * 24 * 3600;
-/// Seconds by which the time of the last contact may be behind, so that steady peers cause few writes.
+/// Precision of the last contact time, in seconds; coarse so that steady peers cause few writes.
 const PRECISION: u64 = 3600;
 
-/// One kept peer.
+/// A saved peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Kept {
     pub record: Enr,
@@ -31,7 +33,7 @@ pub(crate) struct Kept {
     pub seen: u64,
 }
 
-/// All of them.
+/// Saved peers.
 #[derive(Debug)]
 pub(crate) struct KeptPeers {
     peers: BTreeMap<PeerId, Kept>,
@@ -43,11 +45,11 @@ pub(crate) struct KeptPeers {
 impl KeptPeers {
     pub(crate) fn new(earlier: Vec<Kept>) -> Self {
         let peers = earlier.into_iter().filter_map(|kept| Some((record::peer_id(&kept.record)?, kept)));
-        Self { peers: peers.take(MAX_KEPT).collect(), heard: LruCache::new(HEARD), version: 0 }
+        Self { peers: peers.take(MAX_KEPT).collect(), heard: LruCache::new(MAX_HEARD), version: 0 }
     }
 
-    /// Discovery has found the record of a node that can be dialled.
-    pub(crate) fn heard_of(&mut self, peer: PeerId, record: &Enr) {
+    /// Records the ENR of a dialable node that discovery has found.
+    pub(crate) fn note_record(&mut self, peer: PeerId, record: &Enr) {
         if record::is_temporary(record) {
             return;
         }
@@ -61,7 +63,7 @@ impl KeptPeers {
         }
     }
 
-    /// These peers are connected now.
+    /// Notes the connected peers.
     pub(crate) fn connected(&mut self, peers: impl IntoIterator<Item = PeerId>, now: u64) {
         let present: BTreeSet<PeerId> = peers.into_iter().collect();
         let mut is_changed = false;
@@ -77,18 +79,18 @@ impl KeptPeers {
         }
         if is_changed {
             self.version = self.version.wrapping_add(1);
-            self.age(now, &present);
+            self.evict(now, &present);
         }
     }
 
-    fn age(&mut self, now: u64, present: &BTreeSet<PeerId>) {
+    fn evict(&mut self, now: u64, present: &BTreeSet<PeerId>) {
         self.peers.retain(|_, kept| {
             // A clock that was ahead must not make a peer the newest for ever.
             kept.seen = kept.seen.min(now);
             now.saturating_sub(kept.seen) <= LIFETIME
         });
         while self.peers.len() > MAX_KEPT {
-            // The time of a connected peer may be behind that of many who came and went since.
+            // A connected peer's time may be older than that of many short-lived peers.
             let oldest = self.peers.iter().min_by_key(|(peer, kept)| (present.contains(*peer), kept.seen));
             let Some(oldest) = oldest.map(|(peer, _)| *peer) else { break };
             self.peers.remove(&oldest);
@@ -99,14 +101,14 @@ impl KeptPeers {
         self.peers.contains_key(peer)
     }
 
-    /// All, the latest contact first.
+    /// All peers, latest seen first.
     pub(crate) fn all(&self) -> Vec<Kept> {
         let mut all: Vec<Kept> = self.peers.values().cloned().collect();
         all.sort_by_key(|kept| Reverse(kept.seen));
         all
     }
 
-    /// Differs after every change.
+    /// A counter of changes.
     pub(crate) const fn version(&self) -> u64 {
         self.version
     }
@@ -129,7 +131,7 @@ pub(crate) mod tests {
 
     fn connect(kept: &mut KeptPeers, now: u64) -> PeerId {
         let (peer, record) = node(&CombinedKey::generate_secp256k1(), 1);
-        kept.heard_of(peer, &record);
+        kept.note_record(peer, &record);
         kept.connected([peer], now);
         peer
     }
@@ -138,14 +140,14 @@ pub(crate) mod tests {
     fn only_who_was_connected_is_kept_and_with_its_newest_record() {
         let (mut kept, key) = (KeptPeers::new(Vec::new()), CombinedKey::generate_secp256k1());
         let [(peer, old), (_, new), (_, newest)] = [1, 2, 3].map(|sequence| node(&key, sequence));
-        kept.heard_of(peer, &new);
-        kept.heard_of(peer, &old);
+        kept.note_record(peer, &new);
+        kept.note_record(peer, &old);
         kept.connected([PeerId::random()], NOW);
         assert_eq!((kept.all(), kept.version()), (Vec::new(), 0));
         kept.connected([peer], NOW);
         assert_eq!(kept.all(), [Kept { record: new, seen: NOW }]);
-        kept.heard_of(peer, &newest);
-        kept.heard_of(peer, &old);
+        kept.note_record(peer, &newest);
+        kept.note_record(peer, &old);
         kept.connected([peer], NOW + 1);
         assert_eq!((kept.all(), kept.version()), (vec![Kept { record: newest, seen: NOW }], 2));
     }
@@ -167,7 +169,7 @@ pub(crate) mod tests {
         let steady = connect(&mut kept, NOW);
         for now in (NOW + 1..).take(MAX_KEPT) {
             let (visitor, record) = node(&CombinedKey::generate_secp256k1(), 1);
-            kept.heard_of(visitor, &record);
+            kept.note_record(visitor, &record);
             kept.connected([steady, visitor], now);
         }
         assert_eq!(kept.all().len(), MAX_KEPT);

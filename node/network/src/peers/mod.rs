@@ -1,4 +1,4 @@
-//! Peers: who may connect, whom to dial, who is connected, who left why, and who is kept for the next start.
+//! Peer management: admission, dialling, the peer table, disconnect reasons, and saving across restarts.
 
 pub(crate) mod candidates;
 pub(crate) mod file;

@@ -10,7 +10,7 @@ types::named_enum! {
         OtherNetwork => "other_network",
         /// Its handshake was missing, malformed or badly signed.
         HandshakeFailed => "handshake_failed",
-        /// It did not finish a handshake: the time was over, or the connection broke.
+        /// The handshake timed out, or the connection broke during it.
         HandshakeTimeout => "handshake_timeout",
         /// There is no room, and it shares no subnet with us.
         NoSharedSubnet => "no_shared_subnet",
@@ -18,7 +18,7 @@ types::named_enum! {
         Trimmed => "trimmed",
         /// Its score reached the graylist threshold.
         BadScore => "bad_score",
-        /// It went on bringing more messages than the whole network carries.
+        /// It kept sending more messages than the whole network carries.
         Flooding => "flooding",
         /// It stopped answering pings.
         PingTimeout => "ping_timeout",
@@ -26,7 +26,7 @@ types::named_enum! {
         NoGossip => "no_gossip",
         /// A gossip stream was missing in one direction for too long.
         NoStream => "no_stream",
-        /// It brought nothing on a subnet on which messages were due, and another peer has taken its place.
+        /// It delivered nothing on a subnet where messages were expected, and another peer replaced it.
         Silent => "silent",
         /// We are stopping.
         Shutdown => "shutdown",
@@ -34,18 +34,18 @@ types::named_enum! {
 }
 
 impl DisconnectReason {
-    /// Whether the peer may not come back for a while.
+    /// Whether this reason causes a temporary ban.
     pub(crate) const fn bars(self) -> bool {
         matches!(self, Self::BadScore | Self::Trimmed | Self::Flooding | Self::Silent)
     }
 
-    /// Whether it no longer holds when the peer opens another connection.
+    /// Whether a new connection from the peer cancels this reason.
     pub(crate) const fn is_cleared_by_reconnect(self) -> bool {
-        matches!(self, Self::PingTimeout) || self.is_want_of_gossip()
+        matches!(self, Self::PingTimeout) || self.is_gossip_failure()
     }
 
-    /// Whether the connection carried no gossip, which a new one may.
-    pub(crate) const fn is_want_of_gossip(self) -> bool {
+    /// Whether gossip failed on the connection; a new one may help.
+    pub(crate) const fn is_gossip_failure(self) -> bool {
         matches!(self, Self::NoGossip | Self::NoStream)
     }
 

@@ -1,9 +1,10 @@
-//! How long a peer is left alone whose connection we closed for want of gossip.
+//! Backoff for redialling a peer whose connection we closed for lack of gossip.
 //!
-//! The first time it is dialled at once: the Go node gives up a stream that broke five times, and opens one on every new connection. A peer
-//! that comes back no better waits 5 s, doubling up to ten minutes, after which the Go node has forgotten those failures.
+//! The first redial is immediate: the Go node gives up a stream that broke five times, but opens one on every
+//! new connection. A peer that fails again waits 5 s, doubling up to ten minutes, after which the Go node has
+//! forgotten those failures.
 //!
-//! **Bound**: [`MEMORY`] peers; the least recent falls out.
+//! **Bound**: [`MAX_PEERS`] peers; the least recent is evicted.
 
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
@@ -12,20 +13,20 @@ use common::Backoff;
 use libp2p::PeerId;
 use lru::LruCache;
 
-const MEMORY: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
+const MAX_PEERS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 const LONGEST: Duration = Duration::from_secs(10 * 60);
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(5), LONGEST);
 
-/// For each peer the pauses to come, and the end of its last one.
+/// Each peer's redial backoff, and the end of its last delay.
 #[derive(Debug)]
-pub(crate) struct Relapses(LruCache<PeerId, (Backoff, Instant)>);
+pub(crate) struct RedialBackoffs(LruCache<PeerId, (Backoff, Instant)>);
 
-impl Relapses {
+impl RedialBackoffs {
     pub(crate) fn new() -> Self {
-        Self(LruCache::sparse(MEMORY))
+        Self(LruCache::sparse(MAX_PEERS))
     }
 
-    /// Counts one, and gives the pause, which is `longest` at most. Ten minutes without one forgive all.
+    /// Counts a failure; returns the delay, at most `longest`. Ten quiet minutes reset the backoff.
     pub(crate) fn pause(&mut self, peer: PeerId, longest: Duration, now: Instant) -> Duration {
         let recent = self.0.pop(&peer).filter(|(_, until)| now.saturating_duration_since(*until) < LONGEST);
         let (pause, pauses) = match recent {
@@ -43,7 +44,7 @@ mod tests {
 
     #[test]
     fn the_pause_grows_while_the_peer_comes_back_no_better() {
-        let (mut relapses, peer, mut now) = (Relapses::new(), PeerId::random(), Instant::now());
+        let (mut relapses, peer, mut now) = (RedialBackoffs::new(), PeerId::random(), Instant::now());
         let mut after = |seconds, longest| {
             now += Duration::from_secs(seconds);
             let pause = relapses.pause(peer, longest, now);

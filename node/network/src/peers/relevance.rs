@@ -1,21 +1,21 @@
-//! What a peer is worth: how badly the subnets we share with it need another peer.
+//! A peer's relevance: how badly the subnets we share with it need another peer.
 //!
-//! A subnet of ours without any peer counts 16, with one peer 4, with two 1, else nothing.
-//! Source: ssv `network/p2p/p2p_discovery.go`.
+//! A subnet of ours without any peer counts 16, with one peer 4, with two 1, else nothing. Source: ssv
+//! `network/p2p/p2p_discovery.go`.
 //!
-//! Anybody can put a public operator on every subnet, which would leave it one peer on those that it lives on. So a preferred subnet keeps three
-//! peers whatever the others need, and has a claim to six.
+//! Anyone can put a public operator on every subnet, which would leave it one peer on those it depends on. So
+//! a preferred subnet keeps three peers whatever the others need, and is favoured up to six.
 
 use types::SubnetId;
 
 use crate::subnets::SubnetBits;
 
-/// Worth of a subnet that has no peer yet.
+/// Weight of a subnet that has no peer.
 pub(crate) const DEAD_SUBNET: u32 = 16;
 
-/// Worth of a subnet by the peers that it has; with more, nothing.
+/// Weight of a subnet, indexed by its peer count; then zero.
 const USUAL: &[u32] = &[DEAD_SUBNET, 4, 1];
-/// The same of a preferred one. Its first peer is worth more than that of all other subnets together.
+/// Weights of a preferred subnet. Its first peer outweighs those of all other subnets together.
 const PREFERRED: &[u32] = &[128 * DEAD_SUBNET, 4 * DEAD_SUBNET, DEAD_SUBNET, 8, 6, 5];
 
 /// Connected peers per subnet, and the subnets that are preferred.
@@ -60,7 +60,7 @@ impl SubnetCounts {
     }
 }
 
-/// The worth of a peer on `theirs` to a node on `ours`.
+/// Sums the weights of the subnets a peer shares.
 pub(crate) fn relevance(ours: SubnetBits, theirs: SubnetBits, counts: &SubnetCounts) -> u32 {
     let worth = |subnet| {
         let by_count = if counts.1.contains(subnet) { PREFERRED } else { USUAL };

@@ -1,5 +1,5 @@
-//! A file that follows something in memory. The node can do without it, so whatever is wrong with it costs a warning and no more. The disk
-//! is used off the network task, for one write at a time.
+//! A file that mirrors in-memory state. The node works without it, so errors only cause a warning. Writes run
+//! off the network task, one at a time.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -13,18 +13,18 @@ use tracing::warn;
 /// How long a stopping node waits for the disk.
 const LAST_WRITE: Duration = Duration::from_secs(2);
 
-/// What is saved.
+/// Saveable state
 pub(crate) trait Content {
-    /// Differs after every change, and is 0 before the first.
+    /// A change counter, which is 0 before the first change.
     fn version(&self) -> u64;
     fn text(&self) -> String;
 }
 
-/// The text of a file, up to so many bytes; empty if there is none.
+/// Reads up to `most` bytes of text; empty if the file is missing.
 pub(crate) async fn read(path: &Path, most: u64) -> io::Result<String> {
     let path = path.to_owned();
     let read = move || {
-        // To open a pipe would take for ever.
+        // Opening a pipe would block forever.
         if !fs::metadata(&path)?.is_file() {
             return Err(io::Error::other("not a regular file"));
         }
@@ -38,10 +38,10 @@ pub(crate) async fn read(path: &Path, most: u64) -> io::Result<String> {
     }
 }
 
-/// The file, and how far it is behind.
-pub(crate) struct Saved {
+/// A file and its pending write.
+pub(crate) struct SavedFile {
     path: PathBuf,
-    /// Gives the version that it has written.
+    /// Yields the version that it wrote.
     write: JoinSet<io::Result<u64>>,
     written: u64,
     is_failing: bool,
@@ -49,8 +49,8 @@ pub(crate) struct Saved {
     pauses: Backoff,
 }
 
-impl Saved {
-    /// `pauses`: after each write.
+impl SavedFile {
+    /// `pauses`: between writes.
     pub(crate) fn new(path: PathBuf, pauses: Backoff) -> Self {
         let (write, not_before) = (JoinSet::new(), Instant::now());
         Self { path, write, written: 0, is_failing: false, not_before, pauses }
@@ -61,16 +61,16 @@ impl Saved {
         if let Some(Ok(outcome)) = self.write.try_join_next() {
             self.note(outcome);
         }
-        if self.write.is_empty() && self.not_before <= now && self.begin(content) {
+        if self.write.is_empty() && self.not_before <= now && self.start_write(content) {
             self.not_before = now + self.pauses.failed();
         }
     }
 
-    /// Writes what is not written yet.
+    /// Writes any unsaved changes.
     pub(crate) async fn close(mut self, content: &impl Content) {
         let last = async {
             self.finish().await;
-            self.begin(content);
+            self.start_write(content);
             self.finish().await;
         };
         if tokio::time::timeout(LAST_WRITE, last).await.is_err() {
@@ -78,8 +78,8 @@ impl Saved {
         }
     }
 
-    /// False if there is nothing new. The earlier file stays until all of the new one is on disk.
-    fn begin(&mut self, content: &impl Content) -> bool {
+    /// Starts an atomic write, which keeps the old file until it is done; `false` if unchanged.
+    fn start_write(&mut self, content: &impl Content) -> bool {
         let version = content.version();
         if version == self.written {
             return false;

@@ -14,7 +14,7 @@ use crate::handshake::info::NodeInfo;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 
-/// Peers that left and are still remembered.
+/// Max disconnected peers remembered.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(256).unwrap();
 
 /// Who opened the connection.
@@ -27,7 +27,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// The word for it.
+    /// Its label.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
@@ -37,7 +37,7 @@ impl Direction {
     }
 }
 
-/// Whether a peer is here, or why it is not.
+/// A peer's connection state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PeerState {
     /// Connected, the handshake is not done yet.
@@ -62,11 +62,11 @@ pub struct PeerRecord {
     pub address: Multiaddr,
     /// Who opened that connection.
     pub direction: Direction,
-    /// Here or gone.
+    /// Its status.
     pub state: PeerState,
     /// Since when it is, or was, connected.
     pub connected_at: SystemTime,
-    /// What it calls itself (identify); at most 128 characters.
+    /// Its agent string (identify); at most 128 characters.
     pub agent: Option<String>,
     /// Its version from the handshake; at most 128 characters.
     pub node_version: Option<String>,
@@ -74,11 +74,11 @@ pub struct PeerRecord {
     pub announced: SubnetBits,
     /// Subnets whose topics it is subscribed to, as observed.
     pub subscribed: SubnetBits,
-    /// Subnets in whose mesh it is with us; none for a peer that is gone.
+    /// Subnets where it is in our mesh; empty if it has disconnected.
     pub meshed: SubnetBits,
-    /// Messages it was the first to forward to us, and that were rejected.
+    /// Count of rejected messages that it was the first to forward to us.
     pub rejected: u64,
-    /// The rule that the last of them broke.
+    /// The rule of the last such rejection.
     pub last_rejection: Option<&'static str>,
     /// Its gossip score; the last one for a peer that is gone.
     pub score: f64,
@@ -87,23 +87,24 @@ pub struct PeerRecord {
 /// The peers on a topic of ours.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TopicPeers {
-    /// Connected peers on its subnet, also by their word alone: those whom the dialler counts on.
+    /// Connected peers that subscribe to or just claim its subnet; the dialler counts on these.
     pub serving: usize,
     /// Those in our mesh.
     pub meshed: usize,
 }
 
-/// What gossip knows of a peer.
+/// A peer's meshes and score.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct GossipView {
     pub meshed: SubnetBits,
     pub score: f64,
 }
 
-/// Handshakes that a peer may begin in a minute; each costs us a signature and a verification, and one is all it needs.
+/// Max handshakes that a peer may start per minute; each costs us a signature and a verification, and one is
+/// enough.
 pub(crate) const HANDSHAKES_A_MINUTE: u32 = 8;
 
-/// One connection that stands.
+/// An established connection.
 #[derive(Debug, Clone)]
 pub(crate) struct Connection {
     pub id: ConnectionId,
@@ -127,24 +128,24 @@ pub(crate) struct Peer {
     pub listen_port: Option<u16>,
     /// Heartbeats for which a gossip stream has been missing.
     pub streamless: u32,
-    /// Topics it is on; at most those of the network's forks.
+    /// Its subscriptions; bounded by the network's topics.
     pub topics: BTreeSet<Topic>,
-    /// Messages it was the first to forward to us, and that were rejected.
+    /// Count of rejected messages that it was the first to forward to us.
     pub rejected: u64,
-    /// The rule that the last of them broke.
+    /// The rule of the last such rejection.
     pub last_rejection: Option<&'static str>,
     /// Handshakes it may still begin before the next minute.
     pub handshakes_left: u32,
     /// Set when we decide to disconnect; reported once the last connection is closed.
     pub leaving: Option<DisconnectReason>,
-    /// Its gossip score at that moment.
+    /// Its score when we disconnected.
     pub last_score: Option<f64>,
-    /// Set when the peer has to go, but shall first have time to read our answer to its handshake.
+    /// A delayed disconnect, which gives the peer time to read our handshake response first.
     pub disconnect_at: Option<(Instant, DisconnectReason)>,
 }
 
 impl Peer {
-    /// It has finished the handshake, and is not on its way out.
+    /// Whether it finished the handshake and is not leaving.
     pub(crate) const fn is_settled(&self) -> bool {
         self.info.is_some() && self.leaving.is_none() && self.disconnect_at.is_none()
     }
@@ -158,7 +159,7 @@ impl Peer {
         self.topics.iter().map(|topic| topic.subnet).collect()
     }
 
-    /// What it serves: observed subscriptions, or what it announced until the first is seen.
+    /// Its subnets: observed subscriptions, or the announced ones until the first is seen.
     pub(crate) fn serves(&self) -> SubnetBits {
         if self.topics.is_empty() { self.announced() } else { self.subscribed() }
     }
@@ -171,8 +172,8 @@ impl Peer {
             direction: self.direction,
             state,
             connected_at: self.connected_at,
-            agent: self.agent.as_deref().map(short),
-            node_version: metadata.map(|metadata| short(&metadata.node_version)),
+            agent: self.agent.as_deref().map(truncated),
+            node_version: metadata.map(|metadata| truncated(&metadata.node_version)),
             announced: self.announced(),
             subscribed: self.subscribed(),
             meshed: gossip.meshed,
@@ -183,17 +184,17 @@ impl Peer {
     }
 }
 
-/// The first 128 characters: what a peer says of itself must not fill our memory or logs.
-pub(crate) fn short(text: &str) -> String {
+/// Truncates to 128 characters, so that a peer's text cannot fill our memory or logs.
+pub(crate) fn truncated(text: &str) -> String {
     text.chars().take(128).collect()
 }
 
-/// Connected peers (bounded by the connection limits) and the last that left.
+/// Connected peers (bounded by connection limits) and recently departed ones.
 #[derive(Debug)]
 pub(crate) struct PeerTable {
     connected: HashMap<PeerId, Peer>,
     past: LruCache<PeerId, PeerRecord>,
-    /// The subnets whose peers are worth more.
+    /// Subnets whose peers we prefer.
     pub preferred: SubnetBits,
 }
 
@@ -202,7 +203,8 @@ impl PeerTable {
         Self { connected: HashMap::new(), past: LruCache::new(REMEMBERED), preferred: SubnetBits::default() }
     }
 
-    /// Notes a connection, whose handshake has to be done within `timeout`. False if the peer was connected already.
+    /// Notes a connection, whose handshake has to be done within `timeout`. False if the peer was connected
+    /// already.
     pub(crate) fn connected(
         &mut self,
         peer: PeerId,
@@ -242,7 +244,7 @@ impl PeerTable {
         true
     }
 
-    /// Notes that one of several connections is closed. True if it was one of the surplus.
+    /// Removes one of a peer's connections. Returns whether it had been replaced.
     pub(crate) fn closed(&mut self, peer: &PeerId, id: ConnectionId) -> bool {
         let Some(known) = self.connected.get_mut(peer) else { return false };
         known.connections.retain(|other| *other != id);
@@ -251,7 +253,7 @@ impl PeerTable {
         known.surplus.len() < before
     }
 
-    /// Notes that a connection was replaced by another one and is being closed. What the peer was on is unknown now.
+    /// Notes that a replaced connection is being closed, and forgets the peer's subscriptions.
     pub(crate) fn replaced(&mut self, peer: &PeerId, id: ConnectionId) {
         if let Some(known) = self.connected.get_mut(peer) {
             known.connections.retain(|other| *other != id);
@@ -260,7 +262,8 @@ impl PeerTable {
         }
     }
 
-    /// Notes that the last connection is closed, and the peer's last score. Gives the reason, and whether the handshake was done.
+    /// Removes a peer whose last connection closed, saving its score. Returns the reason, and whether the
+    /// handshake was done.
     pub(crate) fn disconnected(&mut self, peer: &PeerId, score: f64) -> Option<(DisconnectReason, bool)> {
         let gone = self.connected.remove(peer)?;
         let put_off = gone.disconnect_at.map(|(_, reason)| reason);
@@ -283,17 +286,17 @@ impl PeerTable {
         self.connected.contains_key(peer)
     }
 
-    /// All that have a connection.
+    /// The connected peer count.
     pub(crate) fn len(&self) -> usize {
         self.connected.len()
     }
 
-    /// Our task stalled for so long: handshakes that are under way get the time back.
+    /// Extends the handshake deadlines after our own task stalled for `late`.
     pub(crate) fn extend_deadlines(&mut self, late: Duration) {
         self.connected.values_mut().for_each(|peer| peer.handshake_by += late);
     }
 
-    /// All peers may begin handshakes again.
+    /// Resets every peer's handshake quota.
     pub(crate) fn renew_handshakes(&mut self) {
         self.connected.values_mut().for_each(|peer| peer.handshakes_left = HANDSHAKES_A_MINUTE);
     }
@@ -306,7 +309,7 @@ impl PeerTable {
         self.connected.iter_mut()
     }
 
-    /// Those that finished the handshake and are not on their way out.
+    /// The peers that finished the handshake and are not leaving.
     pub(crate) fn settled(&self) -> impl Iterator<Item = (&PeerId, &Peer)> {
         self.iter().filter(|(_, peer)| peer.is_settled())
     }

@@ -1,8 +1,9 @@
-//! Who has to go when there is no room: peers that share no subnet with us first, then those whose absence would hurt least.
+//! Chooses peers to disconnect when there is no room: first those that share no subnet with us, then the
+//! least useful.
 //!
-//! There is no room when more peers are connected than we aim for, or when the places for those that dial us are taken. In the latter
-//! case only inbound peers go, and useful ones only on every fifth occasion: newcomers get their chance, and meshes rest. Trusted peers never go.
-//! Source: ssv `network/p2p/p2p.go`.
+//! There is no room when the peer count exceeds the target, or when the inbound slots are full. In the latter
+//! case only inbound peers are trimmed, and useful ones only every fifth time: newcomers get their chance,
+//! and meshes stay stable. Trusted peers always stay. Source: ssv `network/p2p/p2p.go`.
 
 use libp2p::PeerId;
 
@@ -10,34 +11,34 @@ use super::relevance::{DEAD_SUBNET, SubnetCounts, relevance};
 use super::table::DisconnectReason;
 use crate::subnets::SubnetBits;
 
-/// Peers without a shared subnet that go at once.
+/// Max peers with no shared subnet per trim.
 const USELESS_AT_ONCE: usize = 3;
-/// Others that go at once.
+/// Max others per trim.
 const TRIMMED_AT_ONCE: usize = 4;
 
-/// A peer that may have to go.
+/// A candidate for trimming.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Standing {
+pub(crate) struct TrimCandidate {
     pub peer: PeerId,
     pub inbound: bool,
     pub is_trusted: bool,
     pub serves: SubnetBits,
 }
 
-/// What room there is.
+/// Which limits bind.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Crowding {
     /// More peers than we aim for.
     pub overall: bool,
-    /// No place for another inbound one.
+    /// The inbound slots are full.
     pub inbound: bool,
-    /// This is the occasion to let useful inbound peers go.
+    /// Whether useful inbound peers may be trimmed now.
     pub rotate: bool,
 }
 
-/// Chooses who has to go, and why.
+/// Chooses peers to disconnect.
 pub(crate) fn choose(
-    peers: &[Standing],
+    peers: &[TrimCandidate],
     ours: SubnetBits,
     counts: &SubnetCounts,
     crowding: Crowding,
@@ -45,7 +46,7 @@ pub(crate) fn choose(
     if !crowding.overall && !crowding.inbound {
         return Vec::new();
     }
-    let may_go: Vec<&Standing> =
+    let may_go: Vec<&TrimCandidate> =
         peers.iter().filter(|peer| !peer.is_trusted && (crowding.overall || peer.inbound)).collect();
     let useless: Vec<_> = may_go
         .iter()
@@ -56,18 +57,18 @@ pub(crate) fn choose(
     if !useless.is_empty() || (!crowding.overall && !crowding.rotate) {
         return useless;
     }
-    least_missed(may_go, ours, counts.clone())
+    least_useful(may_go, ours, counts.clone())
         .into_iter()
         .map(|peer| (peer, DisconnectReason::Trimmed))
         .collect()
 }
 
-/// Those whose absence hurts least, each looked at after the one before has gone: four that are alike may be all that a subnet has. The last one on a
-/// subnet stays.
-fn least_missed(mut may_go: Vec<&Standing>, ours: SubnetBits, mut counts: SubnetCounts) -> Vec<PeerId> {
+/// Picks the least useful peers, re-scoring after each: four similar peers may be all that a subnet has. A
+/// subnet's last peer is never picked.
+fn least_useful(mut may_go: Vec<&TrimCandidate>, ours: SubnetBits, mut counts: SubnetCounts) -> Vec<PeerId> {
     let mut gone = Vec::new();
     while gone.len() < TRIMMED_AT_ONCE {
-        let worth = |peer: &Standing| {
+        let worth = |peer: &TrimCandidate| {
             let mut without = counts.clone();
             without.remove(peer.serves);
             relevance(ours, peer.serves, &without)
@@ -88,11 +89,11 @@ mod tests {
 
     const ROOM: Crowding = Crowding { overall: false, inbound: false, rotate: true };
 
-    fn peer(inbound: bool, subnets: &[u8]) -> Standing {
-        Standing { peer: PeerId::random(), inbound, is_trusted: false, serves: bits(subnets) }
+    fn peer(inbound: bool, subnets: &[u8]) -> TrimCandidate {
+        TrimCandidate { peer: PeerId::random(), inbound, is_trusted: false, serves: bits(subnets) }
     }
 
-    fn gone(peers: &[Standing], ours: &[u8], crowding: Crowding) -> Vec<(usize, DisconnectReason)> {
+    fn gone(peers: &[TrimCandidate], ours: &[u8], crowding: Crowding) -> Vec<(usize, DisconnectReason)> {
         let counts = SubnetCounts::of(peers.iter().map(|peer| peer.serves));
         let chosen = choose(peers, bits(ours), &counts, crowding);
         let place = |id| peers.iter().position(|peer| peer.peer == id).unwrap();
@@ -119,7 +120,8 @@ mod tests {
     #[test]
     fn a_preferred_subnet_keeps_its_peers_on_a_node_that_is_put_on_all_others() {
         let ours: Vec<u8> = (0..128).collect();
-        // How many of eight peers on subnet 0 are left when the node is trimmed to `target`, with so many on each other subnet.
+        // How many of eight peers on subnet 0 are left when the node is trimmed to `target`, with so many on
+        // each other subnet.
         let left = |on_others: usize, target: usize, preferred: &[u8]| {
             let others = ours[1..].repeat(on_others);
             let mut peers: Vec<_> =
@@ -141,7 +143,7 @@ mod tests {
 
     #[test]
     fn a_trusted_peer_stays_whatever_it_serves() {
-        let trusted = |subnets: &[u8]| Standing { is_trusted: true, ..peer(true, subnets) };
+        let trusted = |subnets: &[u8]| TrimCandidate { is_trusted: true, ..peer(true, subnets) };
         let peers = [trusted(&[9]), trusted(&[1]), trusted(&[1]), peer(true, &[1])];
         let crowded = Crowding { overall: true, inbound: true, rotate: true };
         assert_eq!(gone(&peers, &[1], crowded), [(3, DisconnectReason::Trimmed)]);

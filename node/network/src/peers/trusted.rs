@@ -1,7 +1,8 @@
-//! Trusted peers: whom to dial whatever room there is, and why one is missing.
+//! Trusted peers: dialled regardless of peer limits, with the reason if one is down.
 //!
-//! A missing one is dialled after 1 s, doubling up to 10 s: a peer's gate admits a connection from one address every 7.5 s. Each of these attempts
-//! looks its names up anew, and other addresses than those last tried are dialled at once.
+//! A missing peer is redialled after 1 s, doubling up to 10 s: a peer's gate admits one connection per
+//! address every 7.5 s. Each attempt resolves its host names again, and changed addresses are dialled at
+//! once.
 //!
 //! **Bound**: [`MAX_TRUSTED`] peers, and [`MAX_DIALLED`] addresses in a dial.
 
@@ -17,7 +18,7 @@ use crate::reach::names::Names;
 use crate::record::tcp_multiaddr;
 
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(10));
-/// A connection that ends sooner is a failed attempt: the peer takes us in only to send us away.
+/// A connection that ends sooner counts as a failed dial: the peer accepts us only to drop us.
 const STEADY: Duration = Duration::from_secs(30);
 const MAX_DIALLED: usize = 8;
 
@@ -33,7 +34,7 @@ struct Entry {
 }
 
 impl Entry {
-    /// The configured ones first.
+    /// Configured ones first.
     fn addresses(&self, names: &Names) -> Vec<Multiaddr> {
         let configured = self.places.iter().flat_map(|place| {
             let ips = match &place.host {
@@ -58,11 +59,11 @@ impl Entry {
     }
 }
 
-/// All of them.
+/// Trusted set.
 pub(crate) struct Trusted(BTreeMap<PeerId, Entry>);
 
 impl Trusted {
-    /// We are left out, so that all operators of a committee can have one list.
+    /// Skips our own ID, so that a committee's operators can share one list.
     pub(crate) fn new(configured: &[TrustedPeer], own: PeerId, now: Instant) -> Self {
         let mut all = BTreeMap::new();
         for TrustedPeer { peer, place } in configured.iter().take(MAX_TRUSTED).filter(|one| one.peer != own) {
@@ -88,14 +89,14 @@ impl Trusted {
         self.0.keys().copied()
     }
 
-    /// Discovery has found a node's record.
-    pub(crate) fn found(&mut self, peer: &PeerId, sequence: u64, addresses: &[Multiaddr]) {
+    /// Records addresses from a newer ENR.
+    pub(crate) fn note_found(&mut self, peer: &PeerId, sequence: u64, addresses: &[Multiaddr]) {
         if let Some(entry) = self.0.get_mut(peer).filter(|entry| entry.discovered.0 < sequence) {
             entry.discovered = (sequence, addresses.to_vec());
         }
     }
 
-    /// Whom to dial now, and where. `busy` says who is connected, being dialled or barred.
+    /// The peers to dial now, with addresses. `busy`: connected, being dialled or banned.
     pub(crate) fn due(
         &mut self,
         now: Instant,
@@ -111,7 +112,7 @@ impl Trusted {
                     .places
                     .iter()
                     .filter_map(|place| place.host.name())
-                    .for_each(|name| names.ask(name, now));
+                    .for_each(|name| names.start_lookup(name, now));
             } else if addresses == entry.tried {
                 continue;
             }
@@ -125,14 +126,14 @@ impl Trusted {
         due
     }
 
-    /// A peer has finished the handshake.
+    /// Records a finished handshake.
     pub(crate) fn connected(&mut self, peer: &PeerId, now: Instant) {
         if let Some(entry) = self.0.get_mut(peer) {
             (entry.connected_since, entry.problem) = (Some(now), None);
         }
     }
 
-    /// A dial has failed, or the last connection has ended; without a `problem` if by our own leaving.
+    /// Records a failed dial or a disconnection. `problem` is `None` if we left on purpose.
     pub(crate) fn lost(&mut self, peer: &PeerId, problem: Option<String>, now: Instant) {
         let Some(entry) = self.0.get_mut(peer) else { return };
         if entry.connected_since.take().is_some_and(|since| since + STEADY <= now) || problem.is_none() {
@@ -142,8 +143,8 @@ impl Trusted {
         entry.problem = problem;
     }
 
-    /// Leaves the peer alone for a while.
-    pub(crate) fn rest(&mut self, peer: &PeerId, until: Instant) {
+    /// Postpones dials to the peer.
+    pub(crate) fn postpone(&mut self, peer: &PeerId, until: Instant) {
         if let Some(entry) = self.0.get_mut(peer) {
             entry.not_before = entry.not_before.max(until);
         }
@@ -222,9 +223,9 @@ mod tests {
         let mut world = World::new([1, 2, 1]);
         let peer = world.peer;
         assert_eq!(world.due(), [(peer, vec![local(1), local(2)])]);
-        world.trusted.found(&peer, 5, &[local(3)]);
+        world.trusted.note_found(&peer, 5, &[local(3)]);
         assert_eq!(world.due(), [(peer, vec![local(1), local(2), local(3)])]);
-        world.trusted.found(&peer, 4, &[local(4)]);
+        world.trusted.note_found(&peer, 4, &[local(4)]);
         assert_eq!(world.due(), []);
         assert_eq!(World::new(1..50).due()[0].1.len(), MAX_DIALLED);
     }

@@ -1,4 +1,4 @@
-//! How others reach this node, and this node its trusted peers: sockets, host names, and the router's ports.
+//! Reachability of this node and of its trusted peers: sockets, host names, and UPnP port forwarding.
 
 pub(crate) mod names;
 pub(crate) mod sockets;
@@ -8,24 +8,25 @@ use libp2p::PeerId;
 
 use crate::address::TrustedPeer;
 
-/// How all that stands, as of the last heartbeat.
+/// Reachability, as of the last heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reach {
-    /// This node as others would list it among their trusted peers: by its host names, and by the addresses of its record.
+    /// This node's addresses, for others' lists of trusted peers: by its host names, and by the addresses in
+    /// its ENR.
     pub addresses: Vec<TrustedPeer>,
     /// The trusted peers.
     pub trusted: Vec<TrustedStatus>,
-    /// What is wrong with the own host names and with UPnP, each with its remedy.
+    /// Problems with our own host names and with UPnP, each with its remedy.
     pub problems: Vec<String>,
 }
 
-/// How one trusted peer stands.
+/// One trusted peer's status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrustedStatus {
-    /// Who.
+    /// ID.
     pub peer: PeerId,
     /// Whether it has finished the handshake.
     pub is_connected: bool,
-    /// Why not; none before the first attempt has ended.
+    /// Why it is down; `None` until a dial has ended.
     pub problem: Option<String>,
 }

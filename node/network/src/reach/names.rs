@@ -1,6 +1,6 @@
-//! Host names and their addresses. Nothing waits for a lookup, and one that fails leaves the last answer in force.
+//! Resolves host names in the background. A failed lookup leaves the last result in force.
 //!
-//! **Bound**: the names of the configuration, one lookup at a time for each, and [`MAX_ADDRESSES`] of each family.
+//! **Bound**: the configured names, one lookup at a time for each, and [`MAX_ADDRESSES`] of each IP family.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs};
@@ -13,12 +13,12 @@ use tokio::task::JoinSet;
 use crate::address::{Family, is_private};
 
 const MAX_ADDRESSES: usize = 4;
-/// A name without an address is asked for again after this time.
+/// Retry interval for a name that has no address.
 const RETRY: Duration = Duration::from_secs(5);
 
 type Lookup = dyn Fn(&str) -> io::Result<Vec<IpAddr>> + Send + Sync;
 
-/// How names are looked up.
+/// Resolves host names.
 #[derive(Clone)]
 pub struct Resolver {
     lookup: Arc<Lookup>,
@@ -26,7 +26,7 @@ pub struct Resolver {
 }
 
 impl Resolver {
-    /// `lookup` may block. The node's own names are asked for again after `refresh`.
+    /// `lookup` may block. Our own host names are resolved again after `refresh`.
     pub fn new(
         refresh: Duration,
         lookup: impl Fn(&str) -> io::Result<Vec<IpAddr>> + Send + Sync + 'static,
@@ -34,7 +34,8 @@ impl Resolver {
         Self { lookup: Arc::new(lookup), refresh }
     }
 
-    /// The system's, as for the clients' addresses: it knows `/etc/hosts` and search domains, and has its own timeouts.
+    /// The system resolver, as for the client URLs: it knows `/etc/hosts` and search domains, and has its own
+    /// timeouts.
     #[must_use]
     pub fn system() -> Self {
         Self::new(Duration::from_secs(60), |name| {
@@ -42,12 +43,12 @@ impl Resolver {
         })
     }
 
-    /// Looks a name up once, as the node does, and blocks meanwhile.
+    /// Resolves a name once, as the node does. Blocks.
     ///
     /// # Errors
-    /// Why it has no address of the family, in words.
+    /// A message that says why it has no address of that IP family.
     pub fn resolve(&self, name: &str, family: Option<Family>) -> Result<Vec<IpAddr>, String> {
-        let mut known = Known::default();
+        let mut known = LookupState::default();
         known.note((self.lookup)(name));
         known.problem(name, family).map_or_else(|| Ok(known.addresses(family).collect()), Err)
     }
@@ -59,17 +60,17 @@ impl fmt::Debug for Resolver {
     }
 }
 
-/// What is known of one name.
+/// One name's lookup state.
 #[derive(Default)]
-struct Known {
+struct LookupState {
     addresses: Vec<IpAddr>,
-    /// Of the last lookup; none before the first has ended.
+    /// The last lookup's result; `None` until one ends.
     outcome: Option<io::Result<()>>,
     asked: Option<Instant>,
     is_under_way: bool,
 }
 
-impl Known {
+impl LookupState {
     fn note(&mut self, answer: io::Result<Vec<IpAddr>>) {
         self.outcome = Some(answer.map(|mut all| {
             all.retain(|ip| !ip.is_unspecified() && !ip.is_multicast());
@@ -96,10 +97,10 @@ impl Known {
     }
 }
 
-/// All names that were asked for.
+/// A cache of DNS lookups.
 pub(crate) struct Names {
     resolver: Resolver,
-    known: BTreeMap<String, Known>,
+    known: BTreeMap<String, LookupState>,
     lookups: JoinSet<(String, io::Result<Vec<IpAddr>>)>,
 }
 
@@ -109,7 +110,7 @@ impl Names {
     }
 
     /// Begins a lookup, unless one is under way.
-    pub(crate) fn ask(&mut self, name: &str, now: Instant) {
+    pub(crate) fn start_lookup(&mut self, name: &str, now: Instant) {
         let known = self.known.entry(name.to_owned()).or_default();
         if !std::mem::replace(&mut known.is_under_way, true) {
             known.asked = Some(now);
@@ -121,16 +122,16 @@ impl Names {
         }
     }
 
-    /// The same, if the last one was long enough ago.
+    /// Starts a lookup if the last one is too old.
     pub(crate) fn refresh(&mut self, name: &str, family: Family, now: Instant) {
         let refresh = self.resolver.refresh;
         let pause = if self.addresses(name, Some(family)).is_empty() { RETRY.min(refresh) } else { refresh };
         if self.known.get(name).and_then(|known| known.asked).is_none_or(|asked| asked + pause <= now) {
-            self.ask(name, now);
+            self.start_lookup(name, now);
         }
     }
 
-    /// Takes in the lookups that have ended.
+    /// Collects finished lookups' results.
     pub(crate) fn collect(&mut self) {
         while let Some(Ok((name, answer))) = self.lookups.try_join_next() {
             let known = self.known.entry(name).or_default();
@@ -139,12 +140,12 @@ impl Names {
         }
     }
 
-    /// The last answer: IPv4 first, and within a family public addresses first.
+    /// The cached addresses: IPv4 first, and within a family public ones first.
     pub(crate) fn addresses(&self, name: &str, family: Option<Family>) -> Vec<IpAddr> {
         self.known.get(name).map(|known| known.addresses(family).collect()).unwrap_or_default()
     }
 
-    /// What was wrong with the last lookup.
+    /// The last lookup's error, if any.
     pub(crate) fn problem(&self, name: &str, family: Option<Family>) -> Option<String> {
         self.known.get(name)?.problem(name, family)
     }
@@ -156,7 +157,7 @@ mod tests {
 
     #[test]
     fn an_answer_is_ordered_and_bounded_and_outlasts_a_failure() {
-        let mut known = Known::default();
+        let mut known = LookupState::default();
         assert_eq!(known.problem("a", None), None, "not asked yet");
         let public = (1..=200).rev().map(|last| IpAddr::from([203, 0, 113, last]));
         known.note(Ok(public.chain([[10, 0, 0, 1].into(), [0; 4].into()]).collect()));
@@ -170,7 +171,7 @@ mod tests {
     async fn a_name_has_one_lookup_at_a_time() {
         let mut names = Names::new(Resolver::new(Duration::ZERO, |_| Ok(Vec::new())));
         for name in ["a", "a", "b", "a"] {
-            names.ask(name, Instant::now());
+            names.start_lookup(name, Instant::now());
         }
         assert_eq!(names.lookups.len(), 2);
     }

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use socket2::{Domain, Socket, Type};
 use tokio::net::UdpSocket;
 
-/// An IPv6 socket takes IPv6 alone, so that the same port is free for an IPv4 one.
+/// Creates a socket. An IPv6 one is IPv6-only, so that IPv4 can use the same port.
 fn socket(address: SocketAddr, kind: Type) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), kind, None)?;
     if address.is_ipv6() {
@@ -23,8 +23,8 @@ pub(crate) fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
     UdpSocket::from_std(socket.into())
 }
 
-/// Fails if the TCP port is taken. libp2p shares a listening port with whoever else shares it (`SO_REUSEPORT`): a second node on the same port
-/// would take half of the first one's connections.
+/// Fails if the TCP port is taken. libp2p would not fail, since it sets `SO_REUSEPORT`: a second node on the
+/// same port would take half of the first one's connections.
 pub(crate) fn probe_tcp(address: SocketAddr) -> io::Result<()> {
     let socket = socket(address, Type::STREAM)?;
     socket.set_reuse_address(true)?;

@@ -1,9 +1,10 @@
 //! UPnP: the router forwards our two IPv4 ports for as long as the node runs.
 //!
-//! The router is sought anew for each renewal, as it may have restarted with another control address and an empty table. Whatever fails costs a
-//! note and no more.
+//! Each renewal searches for the router again, as it may have restarted with another control address and an
+//! empty table. Failures are only reported.
 //!
-//! **Bound**: one request at a time; the library gives each 10 s and 1 MiB, and talks only to the address that answered the search.
+//! **Bound**: one request at a time; the library gives each 10 s and 1 MiB, and talks only to the address
+//! that answered the search.
 
 use std::fmt::Display;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -19,9 +20,9 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info};
 
 use crate::address::is_private;
-use crate::peers::table::short;
+use crate::peers::table::truncated;
 
-/// Seconds after which the ports of a node that has crashed close by themselves.
+/// Lease of a port mapping in seconds, after which a crashed node's ports close.
 const LEASE: u32 = 3600;
 const FIRST_RETRY: Duration = Duration::from_secs(10);
 /// How long a stopping node waits for the router.
@@ -30,18 +31,18 @@ const DESCRIPTION: &str = "capstan";
 
 /// The remedy where the router is not found, or refuses.
 const ASK_THE_ROUTER: &str = "allow UPnP in the router and choose ports that are free there, or forward them by hand and unset p2p.upnp";
-/// The remedy where it has no public address.
+/// The remedy if the router has no public IP.
 const ASK_THE_PROVIDER: &str = "a NAT of your own must forward the ports too; behind the provider's NAT no forwarding helps: ask \
     the provider for a public address, or use IPv6 or trusted peers";
 
 type Gateway = igd_next::aio::Gateway<Tokio>;
 
-/// How the router is found and asked.
+/// UPnP search and renewal settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Upnp {
     /// Where the search is sent.
     pub search: SocketAddr,
-    /// Between two requests for the ports.
+    /// Interval of port mapping renewals.
     pub renewal: Duration,
 }
 
@@ -52,27 +53,27 @@ impl Upnp {
         renewal: Duration::from_secs(10 * 60),
     };
 
-    /// The router's public address. Nothing is forwarded.
+    /// Gets the router's public IP, forwarding no port.
     ///
     /// # Errors
     /// What went wrong, in words, with its remedy.
     pub async fn probe(self, listen: IpAddr) -> Result<IpAddr, String> {
         let gateway = self.find(listen).await?;
         let answer = public_address(&gateway).await?;
-        answer.map_err(|error| refused("the router does not report its external address", &error))
+        answer.map_err(|error| describe_refusal("the router does not report its external address", &error))
     }
 
     async fn find(self, listen: IpAddr) -> Result<Gateway, String> {
         let mut options = SearchOptions::default();
         options.bind_addr = SocketAddr::new(listen, 0);
         options.broadcast_address = self.search;
-        // The library takes no router on loopback, unless it is named.
+        // The library rejects a loopback router unless it is listed.
         options.allowed_gateway_ips.extend(Some(self.search.ip()).filter(|ip| !ip.is_multicast()));
-        Box::pin(search_gateway(options)).await.map_err(|error| refused("no router answers", &error))
+        Box::pin(search_gateway(options)).await.map_err(|error| describe_refusal("no router answers", &error))
     }
 }
 
-/// What the router answers when asked for its outer address; an error if that shows that it has no public one.
+/// Asks the router for its external address. The outer error means that it has no public one.
 async fn public_address(gateway: &Gateway) -> Result<Result<IpAddr, GetExternalIpError>, String> {
     let none = || {
         format!(
@@ -94,14 +95,14 @@ async fn public_address(gateway: &Gateway) -> Result<Result<IpAddr, GetExternalI
     }
 }
 
-/// An error may hold whatever the router has sent, of which the XML says nothing to people.
-fn said(what: &str, error: &impl Display) -> String {
-    let error = short(&error.to_string()).replace(char::is_control, " ");
+/// Formats an error without the router's raw XML, which means nothing to people.
+fn describe_error(what: &str, error: &impl Display) -> String {
+    let error = truncated(&error.to_string()).replace(char::is_control, " ");
     format!("{what} ({})", error.split('<').next().unwrap_or_default().trim_end_matches([' ', ':']))
 }
 
-fn refused(what: &str, error: &impl Display) -> String {
-    format!("{}; {ASK_THE_ROUTER}", said(what, error))
+fn describe_refusal(what: &str, error: &impl Display) -> String {
+    format!("{}; {ASK_THE_ROUTER}", describe_error(what, error))
 }
 
 /// One port to forward.
@@ -133,7 +134,7 @@ impl Forwarding {
         Self { outcome, stop, task: AbortOnDropHandle::new(task) }
     }
 
-    /// That of the last attempt.
+    /// The latest result.
     pub(crate) fn outcome(&self) -> Outcome {
         self.outcome.borrow().clone()
     }
@@ -151,7 +152,7 @@ struct Ports {
     upnp: Upnp,
     listen: IpAddr,
     wanted: [Mapping; 2],
-    /// Only these are removed: a port that was refused may be another machine's.
+    /// Mappings to remove at exit: a refused port may be another machine's.
     held: Vec<(Mapping, Gateway)>,
 }
 
@@ -175,7 +176,7 @@ impl Ports {
         let gateway = self.upnp.find(self.listen).await?;
         let own = own_address(self.listen, gateway.addr)
             .await
-            .map_err(|error| refused("there is no route to the router", &error))?;
+            .map_err(|error| describe_refusal("there is no route to the router", &error))?;
         let mut refusal = None;
         for mapping in self.wanted {
             let Mapping { protocol, outer, inner } = mapping;
@@ -198,11 +199,11 @@ impl Ports {
                 }
                 Err(error) => {
                     let what = format!("the router does not forward {protocol} port {outer}");
-                    refusal = refusal.or_else(|| Some(refused(&what, &error)));
+                    refusal = refusal.or_else(|| Some(describe_refusal(&what, &error)));
                 }
             }
         }
-        // Without a public address routers refuse ports too, and no setting of theirs helps.
+        // A router without a public IP refuses ports too, so report that cause first.
         let outer = public_address(&gateway).await?;
         refusal.map_or_else(|| Ok(outer.ok().filter(IpAddr::is_ipv4)), Err)
     }
@@ -210,7 +211,7 @@ impl Ports {
     async fn release(self) {
         for (Mapping { protocol, outer, .. }, gateway) in self.held {
             if let Err(error) = gateway.remove_port(protocol, outer).await {
-                debug!("{}", said("the router did not close a port", &error));
+                debug!("{}", describe_error("the router did not close a port", &error));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! What the rest of the node asks for.
+//! Handles commands from the handle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU8;
@@ -37,11 +37,11 @@ impl Service {
         } else {
             self.router.lock().flush();
         }
-        // Whoever does not wait for the answer does not get one.
+        // The caller may have stopped waiting.
         let _ = reply.send(outcomes);
     }
 
-    /// Gives a message to the topic's peers; if there are none, it waits for one from `since` on.
+    /// Publishes a message. If the topic has no peer, stores it with `since` as its start time.
     fn send(&mut self, topic: Topic, data: Bytes, since: Instant) -> Result<[u8; 12], PublishError> {
         if data.len() > MAX_PUBLISH_BYTES {
             return Err(PublishError::TooLarge(data.len()));
@@ -53,7 +53,7 @@ impl Service {
         outcome
     }
 
-    /// A peer has come to a topic: it gets what waited for one.
+    /// Publishes the messages that awaited a peer on `topic`.
     pub(super) fn send_unsent(&mut self, topic: Topic) {
         for (since, data) in self.unsent.take(topic, Instant::now()) {
             match self.send(topic, data, since) {
@@ -87,7 +87,7 @@ impl Service {
             }
             Command::Seek(topics) => self.seek(topics),
             Command::Traffic(reply) => {
-                let _ = reply.send(self.router.lock().counted(self.traffic));
+                let _ = reply.send(self.router.lock().with_message_counts(self.traffic));
             }
             Command::Known(reply) => {
                 let _ = reply.send(self.known());
@@ -112,7 +112,7 @@ impl Service {
     }
 
     fn verdict(&mut self, receipt: &Receipt, verdict: Verdict) {
-        self.router.lock().judged(receipt, verdict, Urgency::Now, Instant::now());
+        self.router.lock().apply_verdict(receipt, verdict, Urgency::Now, Instant::now());
         if let Verdict::Reject(rule) = verdict {
             debug!(peer = %receipt.from, topic = ?receipt.topic, rule, "a message was rejected");
             if let Some(known) = self.peers.get_mut(&receipt.from) {
@@ -123,7 +123,8 @@ impl Service {
         }
     }
 
-    /// Whether a peer's score is at or below the graylist threshold. Faults outlive connections until they have decayed.
+    /// Whether a peer's score is at or below the graylist threshold. Penalties outlive connections until they
+    /// decay.
     pub(super) fn is_bad(&self, peer: &PeerId) -> bool {
         self.router.lock().score(peer).is_some_and(|score| score <= score::GRAYLIST)
     }
@@ -144,7 +145,7 @@ impl Service {
         wanted.difference(&self.topics).for_each(|topic| self.router.lock().join(*topic, now));
         self.topics = wanted;
         (self.topics_known, self.is_withdrawn) = (true, false);
-        self.discovery.begin();
+        self.discovery.start_queries();
         self.rescore();
         self.announce();
         Ok(())
@@ -154,7 +155,7 @@ impl Service {
         // Only an unknown topic fails.
         let _ = self.subscribe(BTreeSet::new());
         (self.topics_known, self.is_withdrawn) = (false, true);
-        self.discovery.rest();
+        self.discovery.stop_queries();
         self.disconnect_all();
     }
 
@@ -182,7 +183,7 @@ impl Service {
         }
     }
 
-    /// Brings record, limits and dialling in line with our subnets and domain. The handshake is written anew each time.
+    /// Updates our ENR, limits and dials to match our subnets and domain. Handshakes are always built fresh.
     pub(super) fn announce(&mut self) {
         let subnets = self.subnets();
         self.discovery.update(self.identity.domains, subnets);
@@ -193,10 +194,10 @@ impl Service {
     }
 
     pub(super) fn dial(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
-        // A port of its own for each dial: with the listening port as source, two nodes that dial each other at once
-        // would meet in one TCP connection with two dialers.
+        // Use a new source port for each dial: from the listening port, two nodes that dial each other at
+        // once would meet in one TCP connection with two dialers.
         let options = DialOpts::peer_id(peer).addresses(addresses).allocate_new_port();
-        // One address after the other: of two connections that stand at once, each side might keep another.
+        // Try one address at a time: of two concurrent connections, each side might keep a different one.
         match self.swarm.dial(options.override_dial_concurrency_factor(NonZeroU8::MIN).build()) {
             Ok(()) => {
                 self.dialing.insert(peer);
@@ -205,14 +206,14 @@ impl Service {
         }
     }
 
-    /// Ends everything in order: topics, connections, discovery, the file of peers and the router's ports.
+    /// Shuts down in order: topics, connections, discovery, the peers file and the UPnP port mappings.
     pub(super) async fn stop(mut self) {
         self.keep_peers();
         self.disconnect_all();
         self.drain().await;
         let Self { swarm, discovery, kept, file, outside, stopping: done, .. } = self;
         discovery.shutdown().await;
-        // The listening socket goes with the swarm, so that whoever waits finds both ports free.
+        // Dropping the swarm closes the listener, so that the caller finds both ports free.
         drop(swarm);
         let saved = OptionFuture::from(file.map(|file| file.close(&kept)));
         futures::future::join(saved, OptionFuture::from(outside.forwarding.map(Forwarding::end))).await;

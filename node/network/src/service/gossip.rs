@@ -1,4 +1,4 @@
-//! What the gossip router has to tell.
+//! Drives the gossip router.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -7,32 +7,33 @@ use libp2p::PeerId;
 
 use super::Service;
 use crate::event::{NetworkEvent, Receipt, Urgency, Verdict};
-use crate::gossip::protocol::Silenced;
+use crate::gossip::protocol::SendFailure;
 use crate::peers::table::{DisconnectReason, GossipView};
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 
-/// A write to a socket costs as much as half a signature check, so relayed messages leave together, in steps. The first after a pause leaves at once.
+/// Batching interval of relayed messages, since a socket write costs half a signature check. The first
+/// message after an idle time is sent at once.
 const STEP: Duration = Duration::from_millis(10);
 
 impl Service {
-    /// Takes all accepted messages that wait, and then none for a [`STEP`].
-    pub(super) fn step(&mut self, first: (Receipt, Urgency)) {
+    /// Applies all queued acceptances, then pauses for a [`STEP`].
+    pub(super) fn relay_accepted(&mut self, first: (Receipt, Urgency)) {
         let (mut router, now) = (self.router.lock(), Instant::now());
         let waiting = self.ports.accepted.len();
         let more = std::iter::from_fn(|| self.ports.accepted.try_recv().ok()).take(waiting);
         for (receipt, urgency) in std::iter::once(first).chain(more) {
-            router.judged(&receipt, Verdict::Accept, urgency, now);
+            router.apply_verdict(&receipt, Verdict::Accept, urgency, now);
         }
         self.next_step = now + STEP;
     }
 
-    /// Has own messages written a [`STEP`] after the first of them, with all that follow until then.
+    /// Schedules a flush one [`STEP`] after our first queued message, batching any that follow.
     pub(super) fn flush_soon(&mut self, now: Instant) {
         self.flush_at.get_or_insert(now + STEP);
     }
 
-    /// Writes and relays what is due, and gives the time when more is.
+    /// Flushes and relays the messages due; returns the next due time.
     pub(super) fn send_due(&mut self, now: Instant, pause: Option<Instant>) -> Option<Instant> {
         if self.flush_at.take_if(|due| *due <= now).is_some() {
             self.router.lock().flush();
@@ -40,7 +41,7 @@ impl Service {
         pause.or_else(|| self.release(now)).into_iter().chain(self.flush_at).min()
     }
 
-    /// Relays what has been held long enough, and gives the time when more has.
+    /// Relays the held messages that are due; returns the next due time.
     fn release(&self, now: Instant) -> Option<Instant> {
         let mut router = self.router.lock();
         if router.next_release()? <= now {
@@ -49,11 +50,11 @@ impl Service {
         router.next_release()
     }
 
-    pub(super) fn silenced(&mut self, peer: PeerId, why: Silenced) {
+    pub(super) fn on_send_failure(&mut self, peer: PeerId, why: SendFailure) {
         match why {
-            Silenced::StreamsUsedUp => self.disconnect(peer, DisconnectReason::NoGossip),
-            // A verdict of the handshake says more.
-            Silenced::NotSupported => {
+            SendFailure::StreamsUsedUp => self.disconnect(peer, DisconnectReason::NoGossip),
+            // Keep the handshake's reason, if any.
+            SendFailure::NotSupported => {
                 if self.peers.get(&peer).is_some_and(|known| known.disconnect_at.is_none()) {
                     self.disconnect_soon(peer, DisconnectReason::NoGossip);
                 }
@@ -61,14 +62,14 @@ impl Service {
         }
     }
 
-    pub(super) fn subscriptions(&mut self) {
-        let changes = self.router.lock().changes();
+    pub(super) fn apply_subscription_changes(&mut self) {
+        let changes = self.router.lock().take_changes();
         for (peer, topic, joined) in changes {
-            self.subscription(peer, topic, joined);
+            self.on_subscription(peer, topic, joined);
         }
     }
 
-    fn subscription(&mut self, peer: PeerId, topic: Topic, joined: bool) {
+    fn on_subscription(&mut self, peer: PeerId, topic: Topic, joined: bool) {
         if let Some(known) = self.peers.get_mut(&peer) {
             if joined {
                 known.topics.insert(topic);
@@ -86,7 +87,7 @@ impl Service {
         });
     }
 
-    /// What gossip knows of its peers now.
+    /// Looks up peers' meshes and scores.
     pub(super) fn gossip_view(&self) -> impl Fn(&PeerId) -> GossipView {
         let router = self.router.lock();
         let mut meshed = HashMap::<PeerId, SubnetBits>::new();

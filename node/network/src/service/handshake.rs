@@ -1,4 +1,4 @@
-//! The handshake: the dialer speaks first, the listener answers, then both judge.
+//! The handshake: the dialer sends first, the listener responds, both validate.
 
 use std::time::{Duration, Instant};
 
@@ -11,19 +11,19 @@ use crate::drops::DropReason;
 use crate::event::NetworkEvent;
 use crate::handshake::envelope;
 use crate::handshake::info::{Metadata, NodeInfo, network_id};
-use crate::peers::table::{Direction, DisconnectReason, short};
+use crate::peers::table::{Direction, DisconnectReason, truncated};
 use crate::traffic::count;
 
-/// A peer of another network is left alone this long.
+/// Redial delay for a peer on another network.
 const OTHER_NETWORK_BACKOFF: Duration = Duration::from_secs(5 * 60);
-/// A peer that is in another fork of our network is left alone this long: nodes do not change at the same moment.
+/// Redial delay for a peer on another fork of our network: nodes do not switch at the same moment.
 const OTHER_FORK_BACKOFF: Duration = Duration::from_secs(10);
 
 type HandshakeEvent = Event<Vec<u8>, Vec<u8>>;
 
 impl Service {
-    /// Our own description, signed, as of now.
-    fn sealed(&self) -> Option<Vec<u8>> {
+    /// Builds and signs our handshake.
+    fn signed_handshake(&self) -> Option<Vec<u8>> {
         let info = NodeInfo {
             network_id: network_id(self.domain()),
             metadata: Some(Metadata {
@@ -38,9 +38,9 @@ impl Service {
             .ok()
     }
 
-    /// The dialer's part, on every new outbound connection.
+    /// Starts the handshake on a new outbound connection.
     pub(super) fn send_handshake(&mut self, peer: PeerId) {
-        match self.sealed() {
+        match self.signed_handshake() {
             Some(bytes) => {
                 self.swarm.behaviour_mut().handshake.send_request(&peer, bytes);
                 count(&mut self.traffic.requests_sent);
@@ -72,7 +72,7 @@ impl Service {
                     OutboundFailure::UnsupportedProtocols => {
                         self.disconnect_unless_settled(peer, DisconnectReason::HandshakeFailed);
                     }
-                    // The end of the connection speaks for itself.
+                    // The connection's close is handled elsewhere.
                     OutboundFailure::ConnectionClosed | OutboundFailure::DialFailure => {}
                 }
             }
@@ -92,7 +92,7 @@ impl Service {
         }
     }
 
-    /// The listener's part: whoever has a valid envelope gets ours, and only then is judged.
+    /// Responds to a handshake. Any valid envelope gets ours, even if we then disconnect.
     fn answer_handshake(&mut self, peer: PeerId, request: &[u8], channel: ResponseChannel<Vec<u8>>) {
         let Some(known) = self.peers.get_mut(&peer) else { return };
         let Some(left) = known.handshakes_left.checked_sub(1) else {
@@ -105,24 +105,25 @@ impl Service {
             return self.disconnect(peer, DisconnectReason::HandshakeFailed);
         }
         let sent = self
-            .sealed()
+            .signed_handshake()
             .is_some_and(|bytes| self.swarm.behaviour_mut().handshake.send_response(channel, bytes).is_ok());
         match (verdict, sent) {
-            // An answer that cannot be sent means that this connection has ended; the peer may have another one.
+            // If the response cannot be sent, this connection has ended; the peer may have another one.
             (None, _) => {}
             (Some(reason), true) => self.disconnect_soon(peer, reason),
             (Some(reason), false) => self.disconnect(peer, reason),
         }
     }
 
-    /// A failed stream ends a connection that has no handshake yet; later ones do no harm. A line that breaks meanwhile says nothing about the peer.
+    /// Disconnects after a failed handshake stream, unless the peer has finished an earlier handshake. A
+    /// broken link is not the peer's fault.
     fn disconnect_unless_settled(&mut self, peer: PeerId, reason: DisconnectReason) {
         if self.peers.get(&peer).is_some_and(|known| known.info.is_none() && known.disconnect_at.is_none()) {
             self.disconnect(peer, reason);
         }
     }
 
-    /// Reads an envelope and settles the peer, or says why it must go.
+    /// Validates a handshake and admits the peer, or returns why not.
     fn check_handshake(&mut self, peer: PeerId, bytes: &[u8]) -> Option<DisconnectReason> {
         let info = match envelope::open(bytes) {
             Ok(info) => info,
@@ -137,20 +138,21 @@ impl Service {
             let is_other_fork = self.rules.is_of_another_fork(&info.network_id, self.domain());
             let is_settled = self.peers.get(&peer).is_some_and(|known| known.info.is_some());
             if is_other_fork && is_settled {
-                // It was of our network a moment ago; one of us changes its fork while a second connection opens.
+                // It matched a moment ago: one of us is switching forks while a second connection opens.
                 return None;
             }
-            let theirs = short(&info.network_id);
+            let theirs = truncated(&info.network_id);
             info!(%peer, theirs = %theirs.escape_debug(), %ours, "the peer is on a different network or fork");
             let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };
-            self.candidates.rest(&peer, Instant::now() + rest);
-            self.trusted.rest(&peer, Instant::now() + rest);
+            self.candidates.postpone(&peer, Instant::now() + rest);
+            self.trusted.postpone(&peer, Instant::now() + rest);
             return Some(DisconnectReason::OtherNetwork);
         }
         self.settle(peer, info)
     }
 
-    /// The peer is of our network. An inbound one without a shared subnet has to go if there is no room, unless it is trusted.
+    /// Admits a peer of our network. If there is no room, refuses an untrusted inbound peer that shares no
+    /// subnet with us.
     fn settle(&mut self, peer: PeerId, info: NodeInfo) -> Option<DisconnectReason> {
         let (subnets, target) = (self.subnets(), self.target());
         let full = self.peers.len() > target && !self.trusted.contains(&peer);

@@ -1,4 +1,5 @@
-//! The nodes that we know beside the bootnodes: kept from earlier runs, met by discovery, or handed over by another network of ours.
+//! Known nodes besides the bootnodes: saved in earlier runs, discovered, or handed over by another of our
+//! network instances.
 
 use std::collections::HashSet;
 use std::time::Instant;
@@ -8,7 +9,7 @@ use crate::handle::MAX_KNOWN;
 use crate::peers::candidates::Sighting;
 
 impl Service {
-    /// The records of kept peers, and then those of discovery's table.
+    /// The ENRs of saved peers, then those in discovery's table.
     pub(super) fn known(&self) -> Vec<String> {
         let kept = self.kept.all().into_iter().map(|kept| kept.record);
         let mut listed = HashSet::new();
@@ -16,20 +17,21 @@ impl Service {
         once.take(MAX_KNOWN).map(|enr| enr.to_base64()).collect()
     }
 
-    /// Gives a node to discovery and to the dialler. Neither turns to it before we have topics.
+    /// Adds a node to discovery and the dial pool. Neither contacts it before we have topics.
     pub(super) fn meet(&mut self, enr: &discv5::Enr) {
         let newest = self.discovery.add(enr);
         self.node_found(&newest, Sighting::Reported);
     }
 
-    /// Due at the start, and again and again while there is no peer: discovery and the dialler both forget who does not answer.
+    /// Re-adds the saved peers, at startup and while we have no peer: discovery and the dial pool forget
+    /// unresponsive nodes.
     pub(crate) fn meet_kept(&mut self) {
         for kept in self.kept.all() {
             self.meet(&kept.record);
         }
     }
 
-    /// Takes note of the connected peers.
+    /// Remembers the connected peers.
     pub(super) fn keep_peers(&mut self) {
         let now = common::time::unix_seconds();
         self.kept.connected(self.peers.settled().map(|(peer, _)| *peer), now);

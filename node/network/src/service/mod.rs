@@ -1,7 +1,7 @@
 //! The network task: one loop that owns the swarm and discovery.
 //!
-//! In order of urgency: publications, what is due by the clock, verdicts and other commands; then, in turns, what the swarm reports and what
-//! discovery finds. Gossip does not pass through here on its way in: each connection's reader gives it to the router.
+//! In order of priority: publications, timers, verdicts and other commands; then, in turns, swarm events and
+//! discovery events. Incoming gossip bypasses this loop: each connection's reader passes it to the router.
 
 mod commands;
 mod gossip;
@@ -14,7 +14,7 @@ mod streams;
 mod trusted;
 mod upkeep;
 
-pub(crate) use reach::Outside;
+pub(crate) use reach::ExternalAddresses;
 pub(crate) use upkeep::limits;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +46,7 @@ use crate::handle::{Command, EVENT_QUEUE, Publication};
 use crate::peers::candidates::{Candidates, Sighting};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
-use crate::peers::relapses::Relapses;
+use crate::peers::relapses::RedialBackoffs;
 use crate::peers::table::PeerTable;
 use crate::peers::trusted::Trusted;
 use crate::reach::Reach;
@@ -57,11 +57,11 @@ use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 use crate::traffic::Traffic;
 
-/// Twice the operators of the main network.
+/// Cache size: twice mainnet's operators.
 const MAX_PEER_IDS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 
-/// The ends of the channels that the task keeps.
-pub(crate) struct Ports {
+/// The network task's ends of its channels.
+pub(crate) struct Channels {
     pub publications: mpsc::Receiver<Publication>,
     pub commands: mpsc::Receiver<Command>,
     pub accepted: mpsc::Receiver<(Receipt, Urgency)>,
@@ -71,7 +71,7 @@ pub(crate) struct Ports {
     pub reach: watch::Sender<Reach>,
 }
 
-/// What we say of ourselves.
+/// Our identity and version.
 pub(crate) struct Identity {
     pub key: Keypair,
     pub peer_id: PeerId,
@@ -86,61 +86,61 @@ pub(crate) struct Service {
     discovery: Discovery,
     rules: WireRules,
     identity: Identity,
-    ports: Ports,
+    ports: Channels,
     drops: Arc<Drops>,
     peers: PeerTable,
     candidates: Candidates,
-    /// Discovery reports a node again and again, and reading its key takes two square roots on the curve.
+    /// Cached: discovery reports a node repeatedly, and parsing its key takes two square roots.
     peer_ids: LruCache<NodeId, Option<PeerId>>,
     kept: KeptPeers,
     file: Option<PeersFile>,
     trusted: Trusted,
     names: Names,
-    outside: Outside,
-    /// Of a peer's addresses, that of this family is dialled first.
+    outside: ExternalAddresses,
+    /// The IP family that is dialled first, if a peer has both.
     family: Family,
     is_temporary: bool,
     dialing: BTreeSet<PeerId>,
     topics: BTreeSet<Topic>,
-    /// Whether our topics are known. Before that nobody is dialled: a handshake without subnets is refused by other nodes.
+    /// Whether our topics are set. Until then we dial nobody: other nodes refuse a handshake without subnets.
     topics_known: bool,
-    /// Nobody is to have us for a peer.
+    /// Set while we refuse all peers.
     is_withdrawn: bool,
     load: BTreeMap<Topic, Vec<CommitteeLoad>>,
-    /// Peers wanted, before what our subnets add.
+    /// Peer target, before the extra for subnets.
     max_peers: u32,
-    /// How long peers are refused that we sent away.
+    /// Ban duration for peers that we disconnect.
     barred_for: Duration,
     /// How long a connection may lack a gossip stream.
     stream_wait: Duration,
-    relapses: Relapses,
+    relapses: RedialBackoffs,
     search: Option<Search>,
-    /// Own messages that nobody was there to take.
+    /// Our messages whose topic had no peer yet.
     unsent: Unsent,
     traffic: Traffic,
     upkeeps: u64,
     last_upkeep: Instant,
-    /// Before this no more accepted messages are taken from their queue.
+    /// When the queue of accepted messages is read next.
     next_step: Instant,
-    /// When own messages that can wait are written.
+    /// When to flush our own non-urgent messages.
     flush_at: Option<Instant>,
     stopping: Option<oneshot::Sender<()>>,
 }
 
-/// What the task starts from.
+/// Inputs to build the task.
 pub(crate) struct Parts {
     pub swarm: Swarm<Behaviour>,
     pub router: SharedRouter,
     pub discovery: Discovery,
     pub rules: WireRules,
     pub identity: Identity,
-    pub ports: Ports,
+    pub ports: Channels,
     pub drops: Arc<Drops>,
     pub kept: KeptPeers,
     pub file: Option<PeersFile>,
     pub trusted: Trusted,
     pub names: Names,
-    pub outside: Outside,
+    pub outside: ExternalAddresses,
     pub family: Family,
     pub is_temporary: bool,
     pub max_peers: u32,
@@ -148,7 +148,7 @@ pub(crate) struct Parts {
     pub stream_wait: Duration,
 }
 
-/// What comes in from outside.
+/// An event for the main loop.
 #[allow(clippy::large_enum_variant, reason = "it lives for one turn of the loop")]
 enum Input {
     Swarm(SwarmEvent<BehaviourEvent>),
@@ -157,7 +157,7 @@ enum Input {
     Subscriptions,
 }
 
-/// The next of any; none can keep the others waiting. Cancelling loses nothing.
+/// Waits for the next event of any source, fairly. Cancel-safe.
 async fn next_input(swarm: &mut Swarm<Behaviour>, discovery: &mut Discovery, has_changes: &Notify) -> Input {
     tokio::select! {
         event = swarm.select_next_some() => Input::Swarm(event),
@@ -213,7 +213,7 @@ impl Service {
             max_peers,
             barred_for,
             stream_wait,
-            relapses: Relapses::new(),
+            relapses: RedialBackoffs::new(),
             search: None,
             unsent: Unsent::default(),
             traffic: Traffic::default(),
@@ -253,11 +253,11 @@ impl Service {
                     Some(command) => self.command(command),
                     None => break,
                 },
-                Some(first) = self.ports.accepted.recv(), if pause.is_none() => self.step(first),
+                Some(first) = self.ports.accepted.recv(), if pause.is_none() => self.relay_accepted(first),
                 input = next_input(&mut self.swarm, &mut self.discovery, &has_changes) => match input {
                     Input::Swarm(event) => self.swarm_event(event),
                     Input::Discovered(discovered) => self.discovered(discovered),
-                    Input::Subscriptions => self.subscriptions(),
+                    Input::Subscriptions => self.apply_subscription_changes(),
                 },
             }
         }
@@ -267,7 +267,7 @@ impl Service {
     fn swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         if let SwarmEvent::Behaviour(event) = event {
             match event {
-                BehaviourEvent::Gossip((peer, why)) => self.silenced(peer, why),
+                BehaviourEvent::Gossip((peer, why)) => self.on_send_failure(peer, why),
                 BehaviourEvent::Handshake(event) => self.handshake_event(event),
                 BehaviourEvent::Identify(event) => self.identify_event(event),
                 BehaviourEvent::Gate(never)
@@ -287,7 +287,7 @@ impl Service {
         }
     }
 
-    /// Hands an event up. Events about peers take at most half of the queue; the rest is for messages.
+    /// Emits an event. Peer events may fill only half of the queue; the rest is for messages.
     fn report(&self, event: NetworkEvent) {
         let has_room = self.ports.events.capacity() > EVENT_QUEUE / 2;
         if !has_room || self.ports.events.try_send(event).is_err() {
@@ -306,7 +306,7 @@ impl Service {
 
     fn refresh_record(&mut self) {
         let record = self.discovery.record();
-        // What identify tells peers.
+        // Addresses for identify.
         let stated = record::tcp_addresses(&record, self.family);
         let told: Vec<Multiaddr> = self.swarm.external_addresses().cloned().collect();
         for address in told.iter().filter(|address| !stated.contains(address)) {

@@ -1,4 +1,4 @@
-//! Connections come and go.
+//! Connection events.
 
 use std::time::{Duration, Instant};
 
@@ -8,17 +8,17 @@ use tracing::{debug, warn};
 
 use super::Service;
 use super::streams::{as_candidate, listen_port};
-use super::trusted::{why_gone, why_unreached};
+use super::trusted::{describe_dial_error, describe_disconnect};
 use crate::behaviour::BehaviourEvent;
 use crate::drops::DropReason;
 use crate::event::NetworkEvent;
 use crate::peers::relevance::relevance;
 use crate::peers::table::{Connection, Direction, DisconnectReason};
 
-/// The dialer's handshake must be done by then.
+/// Timeout for a new connection's handshake.
 const HANDSHAKE_WAIT: Duration = Duration::from_secs(20);
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
-/// A trusted peer answers for its conduct like any other, but a committee may depend on it.
+/// Max ban of a trusted peer: it is scored like others, but a committee may depend on it.
 pub(super) const TRUSTED_BARRED: Duration = Duration::from_secs(60);
 
 impl Service {
@@ -31,11 +31,11 @@ impl Service {
             self.peers.connected(peer_id, connection, Instant::now(), HANDSHAKE_WAIT);
             self.close_replaced();
             if let Some(known) = self.peers.get_mut(&peer_id) {
-                // It seemed dead, and is back before its old connections have ended.
+                // It seemed dead, but reconnected before its old connections closed.
                 known.leaving.take_if(|reason| reason.is_cleared_by_reconnect());
             }
             match self.peers.get(&peer_id).and_then(|known| known.leaving) {
-                // A dial was under way when we parted: the decision holds for its connection too.
+                // This dial was in progress when we disconnected the peer, so close it too.
                 Some(reason) => self.disconnect(peer_id, reason),
                 None if self.is_withdrawn => self.disconnect(peer_id, DisconnectReason::Shutdown),
                 None if self.is_bad(&peer_id) => self.disconnect(peer_id, DisconnectReason::BadScore),
@@ -44,7 +44,7 @@ impl Service {
             }
         } else if let SwarmEvent::ConnectionClosed { peer_id, num_established: 0, cause, .. } = event {
             debug!(peer = %peer_id, ?cause, "connection closed");
-            self.gone(peer_id);
+            self.on_disconnected(peer_id);
         } else if let SwarmEvent::ConnectionClosed { peer_id, connection_id, .. } = event {
             if self.peers.closed(&peer_id, connection_id) {
                 self.drops.count(DropReason::ConnectionLimit);
@@ -53,9 +53,9 @@ impl Service {
             debug!(%peer, %error, "dial failed");
             self.dialing.remove(&peer);
             if !self.peers.contains(&peer) {
-                self.failed(&peer);
+                self.delay_redial(&peer);
                 if self.trusted.contains(&peer) {
-                    self.trusted.lost(&peer, Some(why_unreached(&error)), Instant::now());
+                    self.trusted.lost(&peer, Some(describe_dial_error(&error)), Instant::now());
                 }
             }
         } else if let SwarmEvent::IncomingConnectionError { error, send_back_addr, .. } = event {
@@ -72,21 +72,21 @@ impl Service {
 
     /// Closes the connections on which gossip does not run any more.
     pub(super) fn close_replaced(&mut self) {
-        for (peer, old) in self.swarm.behaviour_mut().gossip.replaced() {
+        for (peer, old) in self.swarm.behaviour_mut().gossip.take_replaced() {
             self.peers.replaced(&peer, old);
             self.swarm.close_connection(old);
         }
     }
 
-    /// The peer could not be reached, or is gone: the next dial waits.
-    fn failed(&mut self, peer: &PeerId) {
+    /// Delays the next dial after a failed dial or a disconnection.
+    fn delay_redial(&mut self, peer: &PeerId) {
         let (ours, counts) = (self.subnets(), self.peers.subnet_counts());
         let is_way_in = self.kept.contains(peer) && self.peers.settled().next().is_none();
         self.candidates
             .failed(peer, Instant::now(), |theirs| is_way_in || relevance(ours, theirs, &counts) > 0);
     }
 
-    fn gone(&mut self, peer: PeerId) {
+    fn on_disconnected(&mut self, peer: PeerId) {
         let score = self.router.lock().score(&peer).unwrap_or(0.0);
         let Some(known) = self.peers.get(&peer) else { return };
         let (direction, known_as) = (known.direction, as_candidate(peer, known));
@@ -94,16 +94,16 @@ impl Service {
         let left = if settled { &mut self.traffic.disconnected } else { &mut self.traffic.refused };
         left.count(direction);
         self.traffic.count_parting(reason);
-        self.trusted.lost(&peer, why_gone(reason), Instant::now());
+        self.trusted.lost(&peer, describe_disconnect(reason), Instant::now());
         if reason.bars() {
             let longest = if self.trusted.contains(&peer) { TRUSTED_BARRED } else { Duration::MAX };
             let until = Instant::now() + self.barred_for.min(longest);
             self.swarm.behaviour_mut().gate.bar(peer, until);
-            self.candidates.rest(&peer, until);
-        } else if reason.is_want_of_gossip() {
+            self.candidates.postpone(&peer, until);
+        } else if reason.is_gossip_failure() {
             self.dial_again(peer, known_as);
         } else {
-            self.failed(&peer);
+            self.delay_redial(&peer);
         }
         self.report(if settled {
             NetworkEvent::PeerDisconnected { peer, reason }
@@ -121,12 +121,12 @@ impl Service {
             known.last_score = known.last_score.or(score);
             self.router.lock().disconnecting(&peer, reason.bars());
         }
-        // An error means that it is gone already.
+        // An error means it is already gone.
         let _ = self.swarm.disconnect_peer_id(peer);
     }
 
-    /// Closes all connections to a peer in a second: it shall first read our answer to its handshake, and usually leaves by
-    /// itself then.
+    /// Disconnects a peer in a second, so that it can first read our handshake response. It then usually
+    /// leaves by itself.
     pub(super) fn disconnect_soon(&mut self, peer: PeerId, reason: DisconnectReason) {
         if let Some(known) = self.peers.get_mut(&peer) {
             known.disconnect_at = Some((Instant::now() + ANSWER_GRACE, reason));

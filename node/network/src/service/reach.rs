@@ -1,4 +1,4 @@
-//! Keeps the addresses in our record up to date, and tells how we and our trusted peers are reached.
+//! Keeps our ENR's addresses up to date, and reports our own and the trusted peers' reachability.
 
 use std::net::IpAddr;
 use std::time::Instant;
@@ -12,22 +12,22 @@ use crate::reach::Reach;
 use crate::reach::upnp::Forwarding;
 use crate::record::{self, Endpoint};
 
-/// Where our addresses come from, besides the votes of peers.
-pub(crate) struct Outside {
-    /// Each with the address that we last wrote into the record for it. See [`is_to_write`].
+/// Sources of our external addresses, besides peers' votes.
+pub(crate) struct ExternalAddresses {
+    /// Each with the IP that we last wrote into the ENR for it. See [`should_write`].
     endpoints: Vec<(Endpoint, Option<IpAddr>)>,
     pub forwarding: Option<Forwarding>,
 }
 
-impl Outside {
+impl ExternalAddresses {
     pub(crate) fn new(endpoints: Vec<Endpoint>, forwarding: Option<Forwarding>) -> Self {
         Self { endpoints: endpoints.into_iter().map(|endpoint| (endpoint, None)).collect(), forwarding }
     }
 }
 
 impl Service {
-    /// Due at each heartbeat.
-    pub(super) fn tend_addresses(&mut self, now: Instant) {
+    /// Runs each heartbeat.
+    pub(super) fn update_addresses(&mut self, now: Instant) {
         self.names.collect();
         let router = self.outside.forwarding.as_ref().and_then(|ports| ports.outcome().ok().flatten());
         for (endpoint, written) in &mut self.outside.endpoints {
@@ -40,9 +40,9 @@ impl Service {
                 }
                 None => router.filter(|ip| Family::of(*ip) == family),
             };
-            if let Some(ip) = found.filter(|ip| is_to_write(*ip, *written, &self.discovery.record())) {
+            if let Some(ip) = found.filter(|ip| should_write(*ip, *written, &self.discovery.record())) {
                 *written = Some(ip);
-                self.discovery.move_to((ip, endpoint.udp_port).into());
+                self.discovery.set_external_address((ip, endpoint.udp_port).into());
                 if !self.is_temporary {
                     info!(address = %ip, enr = %self.discovery.record().to_base64(), "advertising external address");
                 }
@@ -52,14 +52,14 @@ impl Service {
     }
 
     /// Brings [`Reach`] up to date, and logs what has changed.
-    pub(crate) fn tell_reach(&self) {
+    pub(crate) fn report_reach(&self) {
         let reach = Reach {
             addresses: self.own_addresses(),
             trusted: self.trusted.status(&self.names),
             problems: self.address_problems(),
         };
         self.ports.reach.send_if_modified(|known| {
-            // The node under its own name says the same.
+            // Our main identity logs the same problems.
             if !self.is_temporary {
                 log_changes(known, &reach);
             }
@@ -106,9 +106,9 @@ impl Service {
     }
 }
 
-/// Only a change is written, so that votes are not fought, and what the record has lost: discovery takes out a voted address at which nobody
-/// reaches its port, and then counts no votes for six hours.
-fn is_to_write(ip: IpAddr, written: Option<IpAddr>, record: &Enr) -> bool {
+/// Whether to write `ip` into the ENR: only if it changed, so as not to fight peers' votes, or was lost.
+/// discv5 removes a voted address that is unreachable, then ignores votes for six hours.
+fn should_write(ip: IpAddr, written: Option<IpAddr>, record: &Enr) -> bool {
     let is_lost = match ip {
         IpAddr::V4(_) => record.ip4().is_none(),
         IpAddr::V6(_) => record.ip6().is_none(),
@@ -116,7 +116,7 @@ fn is_to_write(ip: IpAddr, written: Option<IpAddr>, record: &Enr) -> bool {
     is_lost || Some(ip) != written
 }
 
-/// A problem is logged when it begins, not at each attempt.
+/// Logs a problem when it begins, not at each attempt.
 fn log_changes(before: &Reach, now: &Reach) {
     now.problems
         .iter()
@@ -141,9 +141,9 @@ mod tests {
     fn the_routers_address_gives_way_to_votes_and_returns_when_theirs_is_taken_out() {
         let (router, key) = (IpAddr::from([203, 0, 113, 7]), CombinedKey::generate_secp256k1());
         let mut voted = Enr::builder().ip4([203, 0, 113, 8].into()).udp4(1).build(&key).unwrap();
-        assert!(is_to_write(router, None, &voted));
-        assert!(!is_to_write(router, Some(router), &voted));
+        assert!(should_write(router, None, &voted));
+        assert!(!should_write(router, Some(router), &voted));
         voted.remove_udp_socket(&key).unwrap();
-        assert!(is_to_write(router, Some(router), &voted));
+        assert!(should_write(router, Some(router), &voted));
     }
 }

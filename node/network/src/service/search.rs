@@ -1,7 +1,9 @@
-//! The search for other peers, on topics whose peers bring nothing. Whoever knows what is due asks for it, and sets its pace.
+//! Searches for new peers on topics whose peers deliver nothing. The caller, which knows what to expect,
+//! paces it.
 //!
-//! Subscribers outside a mesh displace members, and nodes that state the subnet are dialled whatever room there is. A peer is sent away only
-//! once another has come in its place: where there is nobody else, or only records of nobody, nothing is lost.
+//! Subscribers outside a mesh displace members, and nodes that advertise the subnet are dialled regardless of
+//! peer limits. A peer is dropped only once its replacement has connected, so nothing is lost if there are no
+//! other nodes, or only fake ENRs.
 //!
 //! **Bound**: one search at a time, with [`NEWCOMERS`] new peers from [`DIALS`] dials.
 
@@ -18,11 +20,11 @@ use crate::peers::table::{DisconnectReason, Peer};
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 
-/// Peers that one search brings, and members that it displaces in a mesh: half of one.
+/// Max new peers per search, and members displaced per mesh: half a mesh.
 const NEWCOMERS: usize = 4;
-/// Many nodes that discovery knows cannot be dialled.
+/// Max dials per search; many nodes are unreachable.
 const DIALS: usize = 16;
-/// Heartbeats for which a search lasts: several queries of discovery.
+/// Search duration in heartbeats: several discovery queries.
 const LENGTH: u64 = 2 * MINUTE;
 
 /// A search under way.
@@ -37,7 +39,7 @@ pub(super) struct Search {
 }
 
 impl Search {
-    /// Whether discovery has to find nodes for it.
+    /// Whether the search still needs more nodes.
     pub(super) const fn wants_nodes(&self) -> bool {
         self.dials_left > 0 && self.newcomers.len() < NEWCOMERS
     }
@@ -48,7 +50,7 @@ impl Search {
 }
 
 impl Service {
-    /// Begins a search, in the place of the last one.
+    /// Starts a search, replacing any earlier one.
     pub(super) fn seek(&mut self, mut topics: BTreeSet<Topic>) {
         topics.retain(|topic| self.topics.contains(topic));
         let (mut router, now) = (self.router.lock(), Instant::now());
@@ -70,8 +72,8 @@ impl Service {
         self.discovery.hurry();
     }
 
-    /// Due at each heartbeat.
-    pub(super) fn search_on(&mut self, now: Instant) {
+    /// Runs each heartbeat.
+    pub(super) fn advance_search(&mut self, now: Instant) {
         let is_on = |search: &Search| search.heartbeats_left > 0 && self.topics_known;
         let Some(mut search) = self.search.take().filter(is_on) else { return };
         search.heartbeats_left -= 1;
@@ -101,8 +103,8 @@ impl Service {
         self.search = Some(search);
     }
 
-    /// If there is one peer too many, the one on the searched subnets goes that brought least on all our topics. Trusted peers stay, and those
-    /// that another subnet needs.
+    /// If above target, drops the searched subnets' peer with the fewest first deliveries on all our topics.
+    /// Spares trusted peers and those another subnet needs.
     fn make_room(&mut self, search: &Search) {
         if self.peers.settled().count() <= self.target() {
             return;

@@ -1,7 +1,7 @@
-//! Connections without a gossip stream: they answer pings and carry nothing. They are closed, and the peer is dialled again.
+//! Closes and redials connections that answer pings but lack a gossip stream.
 //!
-//! The wait is counted in heartbeats, and only in those in which the peer owes no answer to a ping. So neither a slow peer nor a stall of our own
-//! task uses it up.
+//! The timeout is counted in heartbeats, and only in those in which the peer has no unanswered ping. So
+//! neither a slow peer nor a stall of our own task uses it up.
 
 use std::time::Instant;
 
@@ -17,7 +17,7 @@ use crate::peers::table::{Direction, DisconnectReason, Peer};
 use crate::record::tcp_multiaddr;
 
 impl Service {
-    /// Due at each heartbeat.
+    /// Runs each heartbeat.
     pub(super) fn close_streamless(&mut self) {
         let (ours, mut overdue) = (self.subnets(), Vec::new());
         let router = self.router.lock();
@@ -27,7 +27,7 @@ impl Service {
             let must_speak = open.has_had_inbound || !ours.shared_with(peer.serves()).is_empty();
             if open.outbound && (open.inbound || !must_speak) {
                 peer.streamless = 0;
-            } else if !router.pongs.owes(id) {
+            } else if !router.pongs.awaits_pong(id) {
                 peer.streamless = peer.streamless.saturating_add(1);
                 if HEARTBEAT.saturating_mul(peer.streamless) > self.stream_wait {
                     overdue.push((*id, if open.outbound { Direction::Inbound } else { Direction::Outbound }));
@@ -41,26 +41,27 @@ impl Service {
         }
     }
 
-    /// A peer is gone for want of gossip. It is dialled like any node that discovery has found, so withholding a stream wins it no place.
+    /// Schedules a redial of a peer dropped for lack of gossip. It gets no priority, so withholding a stream
+    /// wins it nothing.
     pub(super) fn dial_again(&mut self, peer: PeerId, known_as: Option<Found>) {
         let now = Instant::now();
         let longest =
             if self.trusted.contains(&peer) { self.barred_for.min(TRUSTED_BARRED) } else { self.barred_for };
         let until = now + self.relapses.pause(peer, longest, now);
         if let Some(found) = known_as.filter(|_| !self.candidates.contains(&peer)) {
-            self.candidates.found(found, now);
+            self.candidates.note_found(found, now);
         }
         self.swarm.behaviour_mut().gate.bar(peer, until);
-        self.candidates.rest(&peer, until);
+        self.candidates.postpone(&peer, until);
     }
 }
 
-/// How to reach a peer that discovery may not know. One that dialled us is called back at the IP address that it came from, and at no other that it
-/// names.
+/// Builds a dial candidate for a peer that discovery may not know. An inbound peer is dialled only at the IP
+/// it came from, never at one that it claims.
 pub(super) fn as_candidate(id: PeerId, peer: &Peer) -> Option<Found> {
     let address = match peer.direction {
         Direction::Outbound => peer.address.clone(),
-        // Without a handshake it may be of any network.
+        // Without a handshake its network is unknown.
         Direction::Inbound => tcp_multiaddr(ip_of(&peer.address)?, peer.info.as_ref().and(peer.listen_port)?),
     };
     Some(Found { peer: id, addresses: vec![address], subnets: peer.serves(), how: Sighting::Reported })

@@ -6,10 +6,10 @@ use std::time::Instant;
 use libp2p::swarm::DialError;
 
 use super::Service;
-use crate::peers::table::{DisconnectReason, short};
+use crate::peers::table::{DisconnectReason, truncated};
 
 impl Service {
-    /// Like discovery, not before we have topics: another copy of this node may be at work under our name.
+    /// Dials trusted peers once we have topics: a duplicate instance may be using our identity until then.
     pub(super) fn dial_trusted(&mut self) {
         if !self.topics_known {
             return;
@@ -26,24 +26,24 @@ impl Service {
 }
 
 /// Why a dial has failed, for the operator.
-pub(super) fn why_unreached(error: &DialError) -> String {
+pub(super) fn describe_dial_error(error: &DialError) -> String {
     if let DialError::WrongPeerId { obtained, .. } = error {
         format!("a different peer answers at its address: {obtained}")
     } else if let DialError::Transport(attempts) = error
         && let Some((address, error)) = attempts.first()
     {
-        // The library's layers say nothing, or the same.
+        // libp2p's outer errors are empty or redundant.
         let layers = std::iter::successors(Some(error as &dyn Error), |error| (*error).source());
         let cause = layers.map(ToString::to_string).filter(|text| !text.is_empty()).last();
         let address = address.to_string();
         let place = address.split("/p2p/").next().unwrap_or_default();
-        format!("{place}: {}", short(&cause.unwrap_or_default()))
+        format!("{place}: {}", truncated(&cause.unwrap_or_default()))
     } else {
-        short(&error.to_string())
+        truncated(&error.to_string())
     }
 }
 
-/// Why a connection has ended, for the operator; nothing if we have left ourselves.
-pub(super) fn why_gone(reason: DisconnectReason) -> Option<String> {
+/// Describes a disconnection for the operator; `None` for our own shutdown.
+pub(super) fn describe_disconnect(reason: DisconnectReason) -> Option<String> {
     (reason != DisconnectReason::Shutdown).then(|| format!("disconnected: {}", reason.label()))
 }

@@ -1,4 +1,4 @@
-//! At each heartbeat: deadlines, dialling; every thirty seconds: who has to go.
+//! Upkeep: deadlines and dialling at each heartbeat, trimming every 30 seconds.
 
 use std::time::{Duration, Instant};
 
@@ -17,37 +17,37 @@ use crate::gossip::params::HEARTBEAT_MILLIS;
 use crate::peers::candidates::{Found, Room, Sighting};
 use crate::peers::relevance::SubnetCounts;
 use crate::peers::table::{Direction, DisconnectReason, Peer};
-use crate::peers::trim::{self, Crowding, Standing};
+use crate::peers::trim::{self, Crowding, TrimCandidate};
 use crate::record;
 use crate::subnets::SubnetBits;
 use crate::traffic::count;
 
-/// Ticks between two trims.
+/// Trim interval, in ticks.
 const TRIM_EVERY: u64 = MINUTE / 2;
-/// Ticks between two occasions on which useful inbound peers are trimmed for newcomers.
+/// Heartbeats between trims that may drop useful inbound peers to admit new ones.
 const ROTATE_EVERY: u64 = 5 * TRIM_EVERY;
-/// Ticks after which peers may begin handshakes again.
+/// Heartbeats per minute: the handshake quota period.
 pub(super) const MINUTE: u64 = 60_000_u64.div_ceil(HEARTBEAT_MILLIS);
-/// Peers that each subnet of ours adds to the target, and what it adds up to at most.
+/// Peers that each subnet of ours adds to the target, and the cap on the total.
 const PER_SUBNET: u32 = 3;
 const MAX_PEERS: u32 = 150;
 /// Peers a subnet should have before discovery slows down: the lower mesh bound.
 const ENOUGH_ON_SUBNET: u32 = 6;
 /// The other members of the smallest committee.
 const FEWEST_ON_SUBNET: u32 = 3;
-/// Dials under way at once.
+/// Max concurrent dials.
 const MAX_DIALS: usize = 16;
-/// An upkeep that comes so late means that we stood still: what peers said meanwhile has not been read yet.
+/// An upkeep this late means that our task stalled, so data from peers may be waiting unread.
 const STALL: Duration = Duration::from_secs(5);
 /// How long a stopping node waits for its connections to close.
 const DRAIN: Duration = Duration::from_secs(1);
 
-/// Peers to aim for with this many subnets.
+/// Target peer count for this many subnets.
 fn target(max_peers: u32, subnets: u32) -> u32 {
     max_peers.saturating_add(subnets.saturating_mul(PER_SUBNET)).min(MAX_PEERS).max(max_peers)
 }
 
-/// What discovery has to find for a node on these subnets with so many peers.
+/// How urgently discovery must find peers for our subnets.
 fn need(ours: SubnetBits, counts: &SubnetCounts, peers: usize) -> Need {
     if peers == 0 || counts.lacks(ours, FEWEST_ON_SUBNET) {
         Need::Urgent
@@ -58,7 +58,7 @@ fn need(ours: SubnetBits, counts: &SubnetCounts, peers: usize) -> Need {
     }
 }
 
-/// Connection limits around a target: a tenth more in all, half of it inbound where inbound is limited.
+/// Connection limits for a peer target: a tenth more in all, and half inbound if inbound is limited.
 pub(crate) fn limits(target: u32, limit_inbound: bool) -> ConnectionLimits {
     let most = target.saturating_add(target / 10).saturating_add(4);
     ConnectionLimits::default()
@@ -69,7 +69,7 @@ pub(crate) fn limits(target: u32, limit_inbound: bool) -> ConnectionLimits {
 }
 
 impl Service {
-    /// Trusted peers come on top, so that they take nobody's place.
+    /// The target peer count, with trusted peers added on top.
     pub(super) fn target(&self) -> usize {
         let others = usize::try_from(target(self.max_peers, self.subnets().len())).unwrap_or(usize::MAX);
         others.saturating_add(self.trusted.ids().len())
@@ -97,17 +97,17 @@ impl Service {
         self.close_replaced();
         let (deaf, dead, flooding) = {
             let mut router = self.router.lock();
-            (router.deaf(), router.pongs.dead(now), router.flooding())
+            (router.stalled_readers(), router.pongs.dead(now), router.take_flooding())
         };
         deaf.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::NoGossip));
         dead.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::PingTimeout));
         flooding.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::Flooding));
         self.close_streamless();
-        self.tend_addresses(now);
+        self.update_addresses(now);
         self.dial_trusted();
-        self.search_on(now);
+        self.advance_search(now);
         self.dial_due();
-        self.tell_reach();
+        self.report_reach();
         self.keep_peers();
         self.save_peers(now);
         let settled = self.peers.settled().count();
@@ -129,7 +129,7 @@ impl Service {
         }
     }
 
-    /// Disconnects those whose handshake is overdue, or was refused a moment ago.
+    /// Disconnects peers whose handshake is overdue, or was just refused.
     fn expire_handshakes(&mut self, now: Instant) {
         let due = |peer: &Peer| match peer.disconnect_at {
             Some((at, reason)) => (at <= now).then_some(reason),
@@ -147,7 +147,7 @@ impl Service {
         }
     }
 
-    /// A node record came in: remember it if it is of our network, and dial if there is room.
+    /// Handles a found ENR: remembers it if it is of our network, and dials if there is room.
     pub(super) fn node_found(&mut self, enr: &Enr, how: Sighting) {
         let entries = record::entries(enr);
         if !entries.is_on(self.domain()) {
@@ -162,23 +162,24 @@ impl Service {
             return;
         }
         count(&mut self.traffic.records_accepted);
-        self.kept.heard_of(peer, enr);
-        self.trusted.found(&peer, enr.seq(), &addresses);
+        self.kept.note_record(peer, enr);
+        self.trusted.note_found(&peer, enr.seq(), &addresses);
         let subnets = entries.subnets.unwrap_or_default();
-        if self.candidates.found(Found { peer, addresses, subnets, how }, Instant::now()) {
+        if self.candidates.note_found(Found { peer, addresses, subnets, how }, Instant::now()) {
             self.discovery.hurry();
         }
         self.dial_due();
     }
 
-    /// Bootnodes that are operators themselves are dialled like found nodes; the others (without a domain) speak only discv5.
+    /// Bootnodes that are operators themselves are dialled like found nodes; the others (without a domain)
+    /// speak only discv5.
     pub(crate) fn dial_bootnodes(&mut self, bootnodes: &[Enr]) {
         for bootnode in bootnodes {
             self.node_found(bootnode, Sighting::Bootnode);
         }
     }
 
-    /// Dials whoever is worth it now.
+    /// Dials the best candidates.
     pub(super) fn dial_due(&mut self) {
         if !self.topics_known {
             return;
@@ -204,7 +205,7 @@ impl Service {
         }
     }
 
-    /// Disconnects bad peers; if there is no room, those that serve us least.
+    /// Disconnects graylisted peers, or else the least useful ones if full.
     fn trim(&mut self) {
         let bad: Vec<PeerId> = self.peers.iter().map(|(id, _)| *id).filter(|id| self.is_bad(id)).collect();
         if !bad.is_empty() {
@@ -219,10 +220,10 @@ impl Service {
             inbound: self.rules.inbound_capacity.is_some() && inbound >= target / 2,
             rotate: self.upkeeps.is_multiple_of(ROTATE_EVERY),
         };
-        let settled: Vec<Standing> = self
+        let settled: Vec<TrimCandidate> = self
             .peers
             .settled()
-            .map(|(id, peer)| Standing {
+            .map(|(id, peer)| TrimCandidate {
                 peer: *id,
                 inbound: peer.direction == Direction::Inbound,
                 is_trusted: self.trusted.contains(id),

@@ -1,5 +1,5 @@
-//! What a peer of another implementation announces: its topics, however many, and messages, which are asked for whether it answers pings
-//! or not.
+//! What a peer of another implementation announces: its topics, however many, and messages, which are asked
+//! for whether it answers pings or not.
 
 use std::io;
 use std::sync::Arc;
@@ -19,7 +19,8 @@ use types::{SsvFork, SubnetId};
 const ID_START: &[u8] = b"offered";
 const TOPIC: &[u8] = b"ssv.v2.114";
 
-/// A gossip stream written frame by frame; the other side's stream is read until it asks for an announced message.
+/// A gossip stream written frame by frame; the other side's stream is read until it asks for an announced
+/// message.
 #[derive(Clone)]
 struct Feed {
     frames: Arc<Mutex<mpsc::Receiver<Vec<u8>>>>,
@@ -69,7 +70,8 @@ impl Codec for Feed {
     }
 }
 
-/// An RPC that announces message `number`: field 3 (control), in it field 1 (IHAVE) with topic and message id.
+/// An RPC that announces message `number`: field 3 (control), in it field 1 (IHAVE) with topic and message
+/// id.
 fn announcement(number: u8) -> Vec<u8> {
     let field = |tag: u8, bytes: &[u8]| [&[tag, u8::try_from(bytes.len()).unwrap()], bytes].concat();
     let id = [ID_START, &[number, 0, 0, 0, 0]].concat();
@@ -113,7 +115,8 @@ async fn who_answers_pings_is_asked_for_what_it_announces() {
     let asked = async {
         loop {
             match swarm.select_next_some().await {
-                // Our ping came back, so the line is open; the node's own may still be under way: announce another one.
+                // Our ping came back, so the line is open; the node's own may still be under way: announce
+                // another one.
                 SwarmEvent::Behaviour(AnnouncerEvent::Ping(_)) => {
                     frames.send(announcement(number)).await.unwrap();
                     number = number.wrapping_add(1);
@@ -129,7 +132,8 @@ async fn who_answers_pings_is_asked_for_what_it_announces() {
     within(asked).await;
 }
 
-/// An RPC that joins all topics of both forks: field 1 (subscription) for each, in it field 1 (join) and field 2 (name).
+/// An RPC that joins all topics of both forks: field 1 (subscription) for each, in it field 1 (join) and
+/// field 2 (name).
 fn joins_of_two_forks() -> Vec<u8> {
     let rules = crate::support::rules();
     let mut rpc = Vec::new();

@@ -27,7 +27,8 @@ async fn whoever_has_more_than_a_newcomer_can_take_keeps_its_score() {
     let [mut relay, mut writer, mut late] = [lonely().await, lonely().await, lonely().await];
     connect(&mut writer, &mut relay).await;
     connect(&mut late, &mut relay).await;
-    // Whoever leaves a topic is not taken into its mesh for ten seconds: it hears of messages, and has to ask.
+    // Whoever leaves a topic is not taken into its mesh for ten seconds: it hears of messages, and has to
+    // ask.
     late.handle.subscribe([]).await.unwrap();
     relay.until(|event| matches!(event, NetworkEvent::PeerUnsubscribed { .. }).then_some(())).await;
     late.handle.subscribe([topic(114)]).await.unwrap();

@@ -13,7 +13,8 @@ async fn a_rejected_message_costs_forty_and_the_rest_costs_the_connection() {
     let (mut first, mut second) = pair().await;
     let mut rejected = 0_u32;
     let reason = loop {
-        // A publication after the end of the connection reaches nobody; the end itself is the next event then.
+        // A publication after the end of the connection reaches nobody; the end itself is the next event
+        // then.
         let _ = first.handle.publish(topic(114), rejected.to_be_bytes().to_vec()).await;
         let event = second.message_or_parting().await;
         let message = match event {
@@ -57,7 +58,8 @@ async fn ignoring_costs_nothing_and_accepting_pays() {
     assert!(0.0 <= ignored && ignored < accepted, "{ignored}, then {accepted}");
 }
 
-/// A plain gossipsub node that publishes one message to the address in the given author mode, then stays connected.
+/// A plain gossipsub node that publishes one message to the address in the given author mode, then stays
+/// connected.
 async fn rogue(address: Multiaddr, authenticity: MessageAuthenticity, key: libp2p::identity::Keypair) {
     let mut swarm = swarm(&key, gossip(authenticity));
     let wire = IdentTopic::new("ssv.v2.114");
@@ -118,7 +120,8 @@ async fn a_message_in_our_name_is_handed_up_like_any_other_and_nobody_pays() {
     let key = libp2p::identity::Keypair::generate_secp256k1();
     let peer = key.public().to_peer_id();
     let rogue = tokio::spawn(rogue(node.handle.address(), MessageAuthenticity::Author(node.id()), key));
-    // It may be anybody's: who takes it away on the strength of its author takes the honest copies as well, for they have its id.
+    // It may be anybody's: who takes it away on the strength of its author takes the honest copies as well,
+    // for they have its id.
     let message = node.message().await;
     assert_eq!((message.from, message.author, &message.data[..]), (peer, node.id(), &b"rogue"[..]));
     node.handle.verdict(message.receipt, Verdict::Ignore);

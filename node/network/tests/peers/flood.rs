@@ -1,5 +1,5 @@
-//! What a stranger can make us hold: connections, frames, handshakes, announcements and send queues are bounded, and what is
-//! refused is counted.
+//! What a stranger can make us hold: connections, frames, handshakes, announcements and send queues are
+//! bounded, and what is refused is counted.
 
 use std::sync::Arc;
 use std::{io, iter};
@@ -20,7 +20,8 @@ use network::{
 };
 use tokio::sync::watch;
 
-/// Writes what it is given to a stream, then waits until the other side ends it. Tells how many bytes were taken.
+/// Writes what it is given to a stream, then waits until the other side ends it. Tells how many bytes were
+/// taken.
 #[derive(Clone, Default)]
 struct Spout {
     taken: Arc<watch::Sender<usize>>,
@@ -216,7 +217,8 @@ async fn a_peer_that_floods_is_let_go() {
     let mut swarm = rogue("/meshsub/1.1.0", Spout::default());
     let peer = connect(&mut swarm, node.handle.address()).await;
     let id = *swarm.local_peer_id();
-    // All the same, so that the events of the node do not overflow; and what comes back while they are read makes no difference.
+    // All the same, so that the events of the node do not overflow; and what comes back while they are read
+    // makes no difference.
     let frame = publications(&id, "ssv.v2.114", vec![b"again".to_vec(); IN_ONE_RPC]);
     let flood = frame.repeat(8 * BURST / IN_ONE_RPC);
     swarm.behaviour_mut().send_request(&peer, Pour::once(flood));
@@ -251,7 +253,8 @@ async fn more_announcements_than_a_node_may_make_are_refused_together_and_foreig
 
 #[tokio::test(flavor = "multi_thread")]
 async fn places_for_those_that_dial_us_are_bounded_and_one_address_does_not_take_all() {
-    // Four peers wanted and three more for the subnet; half of them may have dialled us; three connections in a burst from one address.
+    // Four peers wanted and three more for the subnet; half of them may have dialled us; three connections in
+    // a burst from one address.
     let limited = rules_with("inbound_rate_limit = 0", "inbound_rate_limit = 5");
     let config = NetworkConfig { max_peers: 4, ..NetworkConfig::loopback() };
     let node = Node::start(config, limited).await;
@@ -402,7 +405,8 @@ async fn a_peer_that_takes_nothing_costs_the_others_no_message() {
     let (mut first, mut second) = pair().await;
     let asleep = sleeper(&mut first).await;
     let mut drops = first.handle.drops();
-    // 48 MB are more than the sleeper's windows take, and then there are more messages than its queue of 2048 takes.
+    // 48 MB are more than the sleeper's windows take, and then there are more messages than its queue of 2048
+    // takes.
     let large = iter::repeat_n(4 * 1024 * 1024, 12);
     let bodies: Vec<_> = (0_u32..)
         .zip(large.chain(iter::repeat_n(64, 2304)))

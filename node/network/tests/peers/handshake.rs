@@ -1,4 +1,5 @@
-//! The handshake as another implementation speaks it: raw envelope bytes, half-close, answer before judgement.
+//! The handshake as another implementation speaks it: raw envelope bytes, half-close, answer before
+//! judgement.
 
 use crate::support::other::{HANDSHAKE, Raw, asking, swarm};
 use crate::support::{Node, within};
@@ -18,7 +19,8 @@ const EXAMPLE_A: &str = concat!(
     "05441cba4db3da3bc4587aaf7c539fb376e94484f0d28e15",
 );
 
-/// Dials the node and sends these bytes as a handshake; gives the answer. Like the Go node, it must not mind that another key signed them.
+/// Dials the node and sends these bytes as a handshake; gives the answer. Like the Go node, it must not mind
+/// that another key signed them.
 async fn greet(node: &Node, envelope: Vec<u8>) -> Result<Vec<u8>, OutboundFailure> {
     let key = Keypair::generate_secp256k1();
     let mut swarm = swarm(&key, asking(Raw, &[(HANDSHAKE, ProtocolSupport::Outbound)]));

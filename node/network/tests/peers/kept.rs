@@ -38,8 +38,8 @@ async fn saving(file: &Path, peer: &Node) -> Node {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_node_and_its_search_find_the_peers_without_a_bootnode() {
-    let folder = tempfile::tempdir().unwrap();
-    let (file, peer) = (folder.path().join("peers"), Node::join(None).await);
+    let dir = tempfile::tempdir().unwrap();
+    let (file, peer) = (dir.path().join("peers"), Node::join(None).await);
     saving(&file, &peer).await.handle.shutdown().await;
 
     let config = keeping(&file);
@@ -57,8 +57,8 @@ async fn a_restarted_node_and_its_search_find_the_peers_without_a_bootnode() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stop_saves_the_peers_but_no_temporary_name() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("peers");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("peers");
     let node = join(keeping(&file)).await;
     let (search, peer) = (keeping(&file).under_another_name(SsvFork::Alan), NetworkConfig::loopback());
     let (search, peer) = (join(search).await, join(peer).await);
@@ -72,8 +72,8 @@ async fn a_stop_saves_the_peers_but_no_temporary_name() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_without_peers_leaves_the_file_and_another_network_takes_nothing_from_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (file, peer) = (folder.path().join("peers"), Node::join(None).await);
+    let dir = tempfile::tempdir().unwrap();
+    let (file, peer) = (dir.path().join("peers"), Node::join(None).await);
     saving(&file, &peer).await.handle.shutdown().await;
     peer.handle.shutdown().await;
     let before = fs::read(&file).unwrap();
@@ -87,9 +87,9 @@ async fn a_run_without_peers_leaves_the_file_and_another_network_takes_nothing_f
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_file_that_cannot_be_written_stops_nothing() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let peer = Node::join(None).await;
-    let config = keeping(&folder.path().join("missing/peers"));
+    let config = keeping(&dir.path().join("missing/peers"));
     let node = join(NetworkConfig { bootnodes: vec![peer.handle.local_enr()], ..config }).await;
     node.until_peers(1).await;
     node.handle.shutdown().await;

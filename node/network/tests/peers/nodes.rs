@@ -45,7 +45,8 @@ async fn a_burst_that_can_wait_arrives_and_each_message_has_its_own_outcome() {
 async fn each_node_knows_what_the_other_said_of_itself() {
     let (first, second) = pair().await;
     let subnets: SubnetBits = [topic(114).subnet].into_iter().collect();
-    // The first was on its subnet before the second came; the second may have been asked before it knew its own.
+    // The first was on its subnet before the second came; the second may have been asked before it knew its
+    // own.
     assert_eq!(second.record_of(first.id()).await.announced, subnets);
     for (node, other) in [(&first, &second), (&second, &first)] {
         let record = node.record_of(other.id()).await;

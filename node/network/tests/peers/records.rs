@@ -64,13 +64,13 @@ async fn after_boole_a_restarted_node_finds_and_dials_go_nodes_and_anchor() {
     for (domain, next) in [(ALAN, Some(BOOLE)), (ALAN, Some(BOOLE)), (BOOLE, None)] {
         peers.push(peer(&bootnode, domain, next).await);
     }
-    let (folder, key) = (tempfile::tempdir().unwrap(), NetworkKey::generate());
+    let (dir, key) = (tempfile::tempdir().unwrap(), NetworkKey::generate());
     // The second start has lost its kept peers.
     for kept in ["first", "second"] {
         let node = after_boole(NetworkConfig {
             key: NetworkKey::from_bytes(*key.to_bytes()).unwrap(),
             bootnodes: vec![bootnode.local_enr().to_base64()],
-            peers_file: Some(folder.path().join(kept)),
+            peers_file: Some(dir.path().join(kept)),
             ..NetworkConfig::loopback()
         })
         .await;

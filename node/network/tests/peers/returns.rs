@@ -1,4 +1,5 @@
-//! Who leaves comes back whole: after a bar, over a new line while the old one seems to live, after both sides have dialled.
+//! Who leaves comes back whole: after a bar, over a new line while the old one seems to live, after both
+//! sides have dialled.
 
 use std::time::Duration;
 

@@ -24,7 +24,8 @@ async fn silent_peers(node: &mut Node, number: usize) -> Vec<Node> {
     peers
 }
 
-/// A node, and a record of it whose UDP port is this socket's: it never hears of whoever has the record, and so does not dial.
+/// A node, and a record of it whose UDP port is this socket's: it never hears of whoever has the record, and
+/// so does not dial.
 async fn unaware(socket: &UdpSocket) -> (Node, String) {
     let key = NetworkKey::generate();
     let same = NetworkKey::from_bytes(*key.to_bytes()).unwrap();

@@ -1,4 +1,5 @@
-//! A node has a router of the test's forward its ports. It has no peers, so nobody dials the addresses that the router makes up.
+//! A node has a router of the test's forward its ports. It has no peers, so nobody dials the addresses that
+//! the router makes up.
 
 use network::{NetworkConfig, Reach};
 use types::SsvFork;

@@ -1,13 +1,14 @@
-//! Gossip outside the mesh: we announce what we have (IHAVE), and ask for what others announce (IWANT).
+//! Gossip outside the mesh: we announce our messages (IHAVE), and request those of others (IWANT).
 //!
-//! A peer keeps a message for six heartbeats, and loses score for what it announces and then does not deliver. After a stall (the network
-//! was cut, or one side was suspended) old announcements arrive, of messages that the peer no longer has. So it is held to its word only
-//! after a recent, timely pong, which shows that what follows it on the connection is recent.
+//! A peer keeps a message for six heartbeats, and loses score if it announces one and then does not deliver
+//! it. After a stall (a network outage, or a suspended process) old IHAVEs arrive for messages that the peer
+//! no longer has. So it is penalised only after a recent, timely pong, which shows that its connection has no
+//! backlog.
 //!
-//! An id is easy to forge. If we refused what came under one, each peer that announces it is still asked, once.
+//! An ID is easy to forge. If we refused a message, each peer that announces its ID is still asked, once.
 //!
-//! An answer costs nothing if we have rejected the message by the time it comes: it may be the peer's second copy, since an announcement
-//! overtakes the messages that wait for us.
+//! A response is not penalised if we have rejected the message by the time it arrives: it may be the peer's
+//! duplicate, since an IHAVE overtakes the messages queued for us.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
@@ -23,31 +24,32 @@ use crate::gossip::params::{FOLLOW_UP, LAZY, MAX_IDS, RETRANSMISSIONS};
 use crate::gossip::score::GOSSIP;
 use crate::gossip::wire::{self, Control, Frame, Ids, Message, Part};
 
-/// Control bytes in an RPC of ours, and such RPCs for one peer in a heartbeat: what libp2p takes by default.
+/// Max control bytes per RPC, and such RPCs per peer and heartbeat: libp2p's default limits.
 const RPC_BYTES: usize = 15_000;
 const MAX_RPCS: usize = 10;
-/// Ids of one peer's announcements, or requests, that are looked at in a heartbeat: a slot of the main network, and as much again.
+/// Max IHAVE IDs, and IWANT IDs, processed per peer and heartbeat: twice the messages of a mainnet slot.
 const MAX_LOOKED_AT: usize = 50_000;
-/// Peers that are asked for one message at first. They may be lying: from the next heartbeat on, all who announce it are asked.
+/// Peers first asked for one message. They may be lying, so from the next heartbeat on, all that announce it
+/// are asked.
 const ASKED_OF: u8 = 2;
-/// Heartbeats for which it is remembered that a peer was asked for an id: longer than it announces one, or takes to answer.
+/// Heartbeats for which we remember an IWANT to a peer: longer than it announces an ID, or takes to respond.
 const ANSWER_HEARTBEATS: u64 = 8;
 
-/// What passed between us and a peer, in this heartbeat.
+/// A peer's IHAVE and IWANT state in this heartbeat.
 #[derive(Default)]
 pub(super) struct Requests {
     announced: usize,
     requested: usize,
     /// The messages that we asked it for.
     asked: HashSet<Key>,
-    /// It is not held to them.
+    /// No penalty for missing.
     is_forgiven: bool,
-    /// The same over the last [`ANSWER_HEARTBEATS`], each with the heartbeat.
+    /// Requests of the last [`ANSWER_HEARTBEATS`], each with its heartbeat.
     asked_of_late: HashMap<Key, u64>,
 }
 
 impl Requests {
-    /// Whether a message with this id may be its answer to a request of ours.
+    /// Whether we recently requested this message ID from the peer.
     pub(super) fn was_asked(&self, key: Key) -> bool {
         self.asked_of_late.contains_key(&key)
     }
@@ -57,20 +59,21 @@ impl Requests {
     }
 }
 
-/// What we have asked for.
+/// Our pending IWANTs.
 #[derive(Default)]
-pub(super) struct Asking {
+pub(super) struct PendingRequests {
     /// How many peers were asked for a message in this heartbeat, and in the one before.
     times: HashMap<Key, u8>,
     before: HashMap<Key, u8>,
-    /// One message, drawn at random, of all that a peer was asked for in a heartbeat; with the time when it is overdue.
+    /// (Deadline, peer, message): one random sample of each peer's requests per heartbeat, which it must
+    /// deliver.
     promises: VecDeque<(Instant, PeerId, Key)>,
-    /// Nobody is held to what was asked for in this heartbeat.
+    /// No peer is penalised for this heartbeat's requests.
     is_forgiven: bool,
 }
 
-impl Asking {
-    /// We have turned a message away, so a missing one is not its peer's fault.
+impl PendingRequests {
+    /// Cancels all promises: we dropped a message, so its peer is not at fault.
     pub(super) fn forgive_all(&mut self) {
         self.promises.clear();
         self.is_forgiven = true;
@@ -80,15 +83,15 @@ impl Asking {
         self.promises.retain(|(_, of, _)| of != peer);
     }
 
-    /// Whether one more peer is asked for a message; it is counted then.
-    fn takes_one_more(&mut self, key: Key) -> bool {
+    /// Counts a request for a message; `false` if enough were made.
+    fn count_request(&mut self, key: Key) -> bool {
         let times = self.times.entry(key).or_default();
         *times = times.saturating_add(1);
         *times <= ASKED_OF || self.before.contains_key(&key)
     }
 }
 
-/// The frame of a message, with another author.
+/// Re-encodes a frame with another author.
 fn with_author(frame: &[u8], author: &[u8]) -> Option<Frame> {
     let (rpc, mut renamed) = (wire::split(frame).ok()??.0, None);
     let rename = |part| {
@@ -101,8 +104,8 @@ fn with_author(frame: &[u8], author: &[u8]) -> Option<Frame> {
 }
 
 impl Router {
-    /// A peer has messages.
-    pub(super) fn announced(&mut self, from: &PeerId, name: &[u8], ids: Ids<'_>, now: Instant) {
+    /// Handles an IHAVE.
+    pub(super) fn on_ihave(&mut self, from: &PeerId, name: &[u8], ids: Ids<'_>, now: Instant) {
         let Some(peer) = self.peers.get_mut(from) else { return };
         peer.announced_in = Some(self.heartbeats);
         if !self.pongs.is_current(from, now) {
@@ -112,61 +115,62 @@ impl Router {
         let Some(topic) = self.names.topic(name).filter(|topic| self.meshes.contains_key(topic)) else {
             return;
         };
-        // A peer that reads nothing cannot be asked, and must not count as one that was.
-        if peer.score < GOSSIP || !peer.outbox.takes_hints() {
+        // A peer that is not reading cannot be asked, so it must not count as asked.
+        if peer.score < GOSSIP || !peer.outbox.has_room_for_hints() {
             return;
         }
         let (requests, mut wanted) = (&mut peer.requests, Vec::new());
         for id in ids.iter().take(MAX_LOOKED_AT - requests.announced) {
             requests.announced += 1;
-            let key = id.on(topic);
+            let key = id.key_for(topic);
             let is_wanted = !self.seen.contains(key)
                 || (self.seen.is_rejected(key) && !requests.was_asked(key) && self.cache.by_id(id).is_none());
             if is_wanted
                 && requests.asked.len() < MAX_IDS
                 && !requests.asked.contains(&key)
-                && self.asking.takes_one_more(key)
+                && self.asking.count_request(key)
             {
                 requests.asked.insert(key);
                 requests.asked_of_late.insert(key, self.heartbeats);
                 wanted.push(id);
             }
         }
-        if !wanted.is_empty() && peer.outbox.hint(&Control::iwant(&wanted).frame()) {
+        if !wanted.is_empty() && peer.outbox.queue_hint(&Control::iwant(&wanted).frame()) {
             peer.outbox.wake();
         }
     }
 
-    /// A peer asks for messages.
-    pub(super) fn requested(&mut self, from: &PeerId, ids: Ids<'_>, now: Instant) {
+    /// Serves a peer's IWANT.
+    pub(super) fn on_iwant(&mut self, from: &PeerId, ids: Ids<'_>, now: Instant) {
         let Some(peer) = self.peers.get_mut(from).filter(|peer| peer.score >= GOSSIP) else { return };
         for id in ids.iter().take(MAX_LOOKED_AT - peer.requests.requested) {
             peer.requests.requested += 1;
             if let Some(entry) = self.cache.by_id(id)
                 && entry.answered.iter().filter(|asker| *asker == from).count() < RETRANSMISSIONS
             {
-                // The Go node penalises a message in its own name, and a broken promise too. Who asks has not written it, or has restarted.
+                // The Go node penalises a message in its own name, and a broken promise too. A requester is
+                // not the author, or restarted.
                 let is_author = entry.author == Some(*from);
                 let renamed = is_author.then(|| with_author(&entry.frame, &self.own_id)).flatten();
                 // A renamed frame is not shared with the cache, so it is made only once.
                 entry
                     .answered
                     .extend(std::iter::repeat_n(*from, if is_author { RETRANSMISSIONS } else { 1 }));
-                peer.outbox.want(id);
+                peer.outbox.clear_unwanted(id);
                 peer.outbox.send(Lane::Relayed, id, renamed.as_ref().unwrap_or(&entry.frame), now);
             }
         }
     }
 
-    /// Penalises those who did not deliver, and notes what the others have to.
-    pub(super) fn judge_promises(&mut self, now: Instant) {
+    /// Penalises peers that missed an IWANT deadline, and sets new deadlines.
+    pub(super) fn check_promises(&mut self, now: Instant) {
         while let Some((_, id, key)) = self.asking.promises.pop_front_if(|(due, ..)| *due <= now) {
-            // Behind a stall, of ours or of the line, the message may be waiting unread.
+            // After a stall, ours or the link's, the message may be waiting unread.
             if !self.seen.contains(key)
                 && self.pongs.is_current(&id, now)
                 && let Some(peer) = self.peers.get_mut(&id)
             {
-                peer.conduct.misbehaved();
+                peer.conduct.add_behaviour_penalty();
             }
         }
         let are_forgiven = std::mem::take(&mut self.asking.is_forgiven);
@@ -180,8 +184,8 @@ impl Router {
         self.asking.before = std::mem::take(&mut self.asking.times);
     }
 
-    /// Tells some subscribers outside each mesh, and its newcomers, of the last heartbeats' messages. All topics of a peer share RPCs,
-    /// as the Go node reads only 32 of them in a heartbeat.
+    /// Sends IHAVEs for recent messages to some subscribers outside each mesh, and to its new members. A
+    /// peer's topics share RPCs, as the Go node reads only 32 RPCs per heartbeat.
     pub(super) fn announce(&mut self) {
         let mut topics: Vec<_> = self.cache.recent().into_iter().collect();
         topics.shuffle(&mut rand::rng());
@@ -206,7 +210,7 @@ impl Router {
         for (id, rpcs) in rpcs {
             if let Some(peer) = self.peers.get_mut(&id) {
                 for rpc in rpcs.iter().take(MAX_RPCS) {
-                    peer.outbox.hint(&rpc.frame());
+                    peer.outbox.queue_hint(&rpc.frame());
                 }
             }
         }

@@ -1,6 +1,7 @@
-//! Until when a peer is not grafted. A backoff outlives the connection and this process, as the peer's own record of it does.
+//! Backoffs: until when a peer is not grafted. They outlive the connection and this process, as the peer's
+//! own record does.
 //!
-//! In their file each is a line: its end in seconds since 1970, the peer, and the topic's name or `*`.
+//! Their file has one line each: the end in Unix seconds, the peer, and the topic's name or `*`.
 
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
@@ -12,13 +13,13 @@ use super::Router;
 use crate::gossip::params::PRUNE_BACKOFF;
 use crate::topic::Topic;
 
-/// 256 peers on every topic.
+/// For 256 peers per topic.
 const MAX_BACKOFFS: NonZeroUsize = NonZeroUsize::new(32_768).unwrap();
-/// The newest so many are saved.
+/// Max saved; the newest win.
 const MAX_SAVED: usize = 4096;
 const ALL_TOPICS: &str = "*";
 
-/// One without a topic keeps us from grafting the peer on any; it is ours alone, and not asked of the peer.
+/// GRAFT backoffs by peer and topic. One without a topic covers all, and binds only us, not the peer.
 pub(super) struct Backoffs {
     until: LruCache<(PeerId, Option<Topic>), Instant>,
     /// Counts the changes.
@@ -36,19 +37,19 @@ impl Backoffs {
         self.version = self.version.wrapping_add(1);
     }
 
-    /// Whether it holds, or ended less than `slack` ago.
+    /// Whether a backoff, plus `slack`, is still active.
     pub(super) fn holds(&self, peer: &PeerId, topic: Option<Topic>, slack: Duration, now: Instant) -> bool {
         self.until.peek(&(*peer, topic)).is_some_and(|until| now < *until + slack)
     }
 }
 
 impl Router {
-    /// Differs after every change of the backoffs.
+    /// A counter of changes to the backoffs.
     pub(crate) const fn backoffs_version(&self) -> u64 {
         self.backoffs.version
     }
 
-    /// The text of the file; `clock` is `now` as time since 1970.
+    /// Serialises the backoffs; `clock` is `now` as Unix time.
     pub(crate) fn saved_backoffs(&self, now: Instant, clock: Duration) -> String {
         let holding = self.backoffs.until.iter().filter(|(_, until)| **until > now);
         let line = |((peer, topic), until): (&(PeerId, Option<Topic>), &Instant)| {
@@ -58,7 +59,8 @@ impl Router {
         holding.take(MAX_SAVED).map(line).collect()
     }
 
-    /// Takes over the backoffs of an earlier run. What cannot be read is skipped, and a wrong clock costs one backoff's time at most.
+    /// Restores the backoffs of an earlier run. Malformed lines are skipped, and a wrong clock costs at most
+    /// one backoff period.
     pub(crate) fn restore_backoffs(&mut self, text: &str, now: Instant, clock: Duration) {
         let parse = |line: &str| {
             let (end, rest) = line.split_once(' ')?;

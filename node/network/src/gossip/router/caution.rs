@@ -1,11 +1,12 @@
-//! A new stream: what the peer may have forgotten, and what we may not know.
+//! Restores subscriptions and meshes when a peer's stream is reopened.
 //!
-//! A Go node that loses a stream forgets our topics and takes us out of its meshes, also when the stream was on a connection that we
-//! have long given up. So each new stream is answered with our topics, and with a GRAFT for each mesh that the peer is in.
+//! A Go node that loses a stream forgets our topics and removes us from its meshes, even if the stream was on
+//! a connection that we abandoned long ago. So on each new stream we resend our topics, and a GRAFT for each
+//! mesh that the peer is in.
 //!
-//! It keeps its backoffs, though, and penalises each GRAFT within one. We may have missed their PRUNEs in a cut, or forgotten them in a
-//! crash, or another machine had our key. So until they have all ended, the peer gets one GRAFT at a time, and none after it has refused
-//! one. That costs two of the six penalties that are tolerated, at most.
+//! It keeps its backoffs, though, and penalises each GRAFT during one. We may have missed their PRUNEs in an
+//! outage or lost them in a crash, or another machine had our key. So until all have expired, the peer gets
+//! one GRAFT at a time, and none after it refuses one. That costs at most two of the six tolerated penalties.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -18,59 +19,59 @@ use super::mesh::BACKOFF_SLACK;
 use crate::gossip::params::{HEARTBEAT_MILLIS, PRUNE_BACKOFF};
 use crate::topic::Topic;
 
-/// Time for a PRUNE to come back. Less than a heartbeat, so that each of them has a GRAFT.
-const ANSWER: Duration = Duration::from_millis(HEARTBEAT_MILLIS - 100);
+/// How long to wait for a PRUNE. Under a heartbeat, so that each can send a GRAFT.
+const PRUNE_WAIT: Duration = Duration::from_millis(HEARTBEAT_MILLIS - 100);
 
-/// How a peer is grafted since its last new stream.
+/// Slows our GRAFTs to a peer after a new stream.
 #[derive(Default)]
-pub(super) struct Caution {
+pub(super) struct GraftThrottle {
     until: Option<Instant>,
     last_graft: Option<Instant>,
-    /// The topics on which it was grafted meanwhile.
+    /// Topics grafted while the throttle is active.
     tried: BTreeSet<Topic>,
-    /// The topics on which it is in our mesh, and may not know it.
+    /// Topics on which it is in our mesh but still needs a GRAFT.
     pub owed: BTreeSet<Topic>,
 }
 
-impl Caution {
+impl GraftThrottle {
     /// Whether either side may hold backoffs that the other does not know.
-    pub(super) fn holds(&self, now: Instant) -> bool {
+    pub(super) fn is_active(&self, now: Instant) -> bool {
         self.until.is_some_and(|until| now < until)
     }
 
     pub(super) fn allows_graft(&self, now: Instant) -> bool {
-        !self.holds(now) || self.last_graft.is_none_or(|last| now >= last + ANSWER)
+        !self.is_active(now) || self.last_graft.is_none_or(|last| now >= last + PRUNE_WAIT)
     }
 
     pub(super) fn note_graft(&mut self, topic: Topic, now: Instant) {
         self.owed.remove(&topic);
-        if self.holds(now) {
+        if self.is_active(now) {
             self.last_graft = Some(now);
             self.tried.insert(topic);
         }
     }
 
-    /// If a PRUNE on this topic may answer a GRAFT that was too early: until when no other is risked.
+    /// If a PRUNE on this topic may be refusing an early GRAFT, returns until when to stop grafting.
     pub(super) fn after_prune(&self, topic: Topic, now: Instant) -> Option<Instant> {
         self.until.filter(|until| now < *until && self.tried.contains(&topic))
     }
 }
 
 impl Router {
-    /// A peer has opened a stream.
-    pub(in crate::gossip) fn speaks(&mut self, id: &PeerId, now: Instant) {
+    /// Handles an inbound stream.
+    pub(in crate::gossip) fn on_inbound_stream(&mut self, id: &PeerId, now: Instant) {
         let topics = self.all_subscriptions();
         if let Some(peer) = self.peers.get_mut(id) {
-            peer.outbox.tell(&topics);
+            peer.outbox.send_control(&topics);
         }
-        self.begin_caution(id, now);
+        self.restart_graft_throttle(id, now);
     }
 
-    /// What was under way on a stream of either side may be lost.
-    pub(super) fn begin_caution(&mut self, id: &PeerId, now: Instant) {
+    /// Re-grafts a peer slowly, as a new stream may lose data.
+    pub(super) fn restart_graft_throttle(&mut self, id: &PeerId, now: Instant) {
         let Some(peer) = self.peers.get_mut(id) else { return };
         let meshed = self.meshes.iter().filter(|(_, mesh)| mesh.peers.contains(id));
-        peer.caution = Caution {
+        peer.caution = GraftThrottle {
             until: Some(now + PRUNE_BACKOFF + BACKOFF_SLACK),
             last_graft: None,
             tried: BTreeSet::new(),
@@ -81,7 +82,8 @@ impl Router {
         self.graft_again(id, now);
     }
 
-    /// Sends a peer the GRAFTs that it is owed and may get now. In random order, so that each topic soon has some peer.
+    /// Sends a peer its pending GRAFTs, as far as allowed now. In random order, so that each topic soon has
+    /// some peer.
     pub(super) fn graft_again(&mut self, id: &PeerId, now: Instant) {
         while let Some(peer) = self.peers.get(id)
             && let Some(&topic) = peer.caution.owed.iter().choose(&mut rand::rng())

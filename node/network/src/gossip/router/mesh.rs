@@ -17,15 +17,16 @@ use crate::topic::Topic;
 const TARGET: usize = MESH_TARGET as usize;
 /// The longest backoff that a peer can ask for.
 const MAX_BACKOFF: Duration = Duration::from_secs(3600);
-/// The peer counts a backoff from a little later or earlier than we do, and penalises a GRAFT within it.
+/// Added to a backoff, since the peer times it slightly differently, and penalises a GRAFT within it.
 pub(super) const BACKOFF_SLACK: Duration = HEARTBEAT.saturating_mul(2);
 /// Peers that every mesh gets before any is filled up.
 const FIRST_PEERS: usize = 2;
 
-/// A topic that we are on.
+/// A joined topic's mesh.
 pub(super) struct Mesh {
     pub peers: Vec<PeerId>,
-    /// Those of them that came since the last announcement. What we accepted before they came was neither relayed nor announced to them.
+    /// Members added since the last IHAVE round. Messages accepted before they joined were neither relayed
+    /// nor announced to them.
     pub newcomers: Vec<PeerId>,
     pub first_deliveries_cap: f64,
 }
@@ -37,7 +38,7 @@ impl Router {
             newcomers: Vec::new(),
             first_deliveries_cap: 1.0,
         });
-        self.tell_all(topic, true);
+        self.broadcast_subscription(topic, true);
         self.graft(topic, TARGET, now, |_| true);
     }
 
@@ -47,12 +48,12 @@ impl Router {
         }
         self.meshes.remove(&topic);
         self.asking.forgive_all();
-        self.tell_all(topic, false);
+        self.broadcast_subscription(topic, false);
     }
 
-    fn tell_all(&mut self, topic: Topic, joins: bool) {
+    fn broadcast_subscription(&mut self, topic: Topic, joins: bool) {
         let frame = wire::subscribe([self.names.name(topic)], joins);
-        self.peers.values_mut().for_each(|peer| peer.outbox.tell(&frame));
+        self.peers.values_mut().for_each(|peer| peer.outbox.send_control(&frame));
     }
 
     pub(crate) fn set_first_deliveries_cap(&mut self, topic: Topic, cap: f64) {
@@ -80,7 +81,7 @@ impl Router {
             .collect()
     }
 
-    pub(super) fn subscription(&mut self, from: &PeerId, name: &[u8], joins: bool, now: Instant) {
+    pub(super) fn on_subscription(&mut self, from: &PeerId, name: &[u8], joins: bool, now: Instant) {
         let Some(topic) = self.names.topic(name).filter(|topic| self.note_subscription(from, *topic, joins))
         else {
             return;
@@ -89,19 +90,19 @@ impl Router {
             self.set_meshed(from, topic, None);
             return;
         }
-        // A Go node that has left a topic does not note who joins it, until it is on it again.
+        // A Go node ignores subscriptions to a topic that it has left, so resend ours.
         if let Some(peer) = self.peers.get_mut(from).filter(|_| self.meshes.contains_key(&topic)) {
-            peer.outbox.tell(&wire::subscribe([self.names.name(topic)], true));
+            peer.outbox.send_control(&wire::subscribe([self.names.name(topic)], true));
         }
         if self.mesh(topic).len() < MESH_LOW
             && self.peers.get(from).is_some_and(|peer| self.may_graft(from, peer, topic, now))
         {
             // A thin mesh does not wait for the heartbeat.
-            self.take_in(from, topic, now);
+            self.graft_peer(from, topic, now);
         }
     }
 
-    /// False if nothing changes.
+    /// `false` if unchanged.
     fn note_subscription(&mut self, id: &PeerId, topic: Topic, joins: bool) -> bool {
         let Some(peer) = self.peers.get_mut(id) else { return false };
         let is_new = if joins { peer.topics.insert(topic) } else { peer.topics.remove(&topic) };
@@ -112,7 +113,7 @@ impl Router {
         is_new
     }
 
-    /// Puts a peer into a mesh, or takes it out; false if nothing changes.
+    /// Adds a peer to a mesh, or removes it; `false` if nothing changes.
     fn set_meshed(&mut self, id: &PeerId, topic: Topic, since: Option<Instant>) -> bool {
         let Some((mesh, peer)) = self.meshes.get_mut(&topic).zip(self.peers.get_mut(id)) else {
             return false;
@@ -125,13 +126,13 @@ impl Router {
             peers.retain(|other| other != id);
             peers.extend(since.map(|_| *id));
         }
-        peer.conduct.meshed(topic, since);
+        peer.conduct.set_meshed_since(topic, since);
         true
     }
 
-    fn tell(&mut self, id: &PeerId, control: &Control) {
+    fn send_control(&mut self, id: &PeerId, control: &Control) {
         if let Some(peer) = self.peers.get_mut(id) {
-            peer.outbox.tell(&control.frame());
+            peer.outbox.send_control(&control.frame());
         }
     }
 
@@ -142,7 +143,7 @@ impl Router {
             && !self.backoffs.holds(id, None, Duration::ZERO, now)
     }
 
-    pub(super) fn take_in(&mut self, id: &PeerId, topic: Topic, now: Instant) {
+    pub(super) fn graft_peer(&mut self, id: &PeerId, topic: Topic, now: Instant) {
         if self.set_meshed(id, topic, Some(now)) {
             self.send_graft(id, topic, now);
         }
@@ -152,25 +153,25 @@ impl Router {
         if let Some(peer) = self.peers.get_mut(id) {
             peer.caution.note_graft(topic, now);
         }
-        self.tell(id, &Control::graft(self.names.name(topic)));
+        self.send_control(id, &Control::graft(self.names.name(topic)));
     }
 
-    /// Takes up to so many peers into a mesh, at random among those that `is_wanted` picks.
+    /// Grafts up to `most` peers, chosen at random among those that pass `is_wanted`.
     fn graft(&mut self, topic: Topic, most: usize, now: Instant, is_wanted: impl Fn(&Peer) -> bool) {
         let mut candidates =
             self.outside_mesh(topic, |id, peer| is_wanted(peer) && self.may_graft(id, peer, topic, now));
         candidates.shuffle(&mut rand::rng());
-        candidates.iter().take(most).for_each(|id| self.take_in(id, topic, now));
+        candidates.iter().take(most).for_each(|id| self.graft_peer(id, topic, now));
     }
 
     pub(super) fn prune(&mut self, id: &PeerId, topic: Topic, backoff: Duration, now: Instant) {
         self.set_meshed(id, topic, None);
         self.backoffs.extend(*id, Some(topic), now + backoff);
-        self.tell(id, &Control::prune(self.names.name(topic), backoff.as_secs()));
+        self.send_control(id, &Control::prune(self.names.name(topic), backoff.as_secs()));
     }
 
-    /// A peer has taken us into its mesh.
-    pub(super) fn grafted(&mut self, from: &PeerId, name: &[u8], now: Instant) {
+    /// Handles a GRAFT from a peer.
+    pub(super) fn on_graft(&mut self, from: &PeerId, name: &[u8], now: Instant) {
         let Some(topic) = self.names.topic(name).filter(|topic| self.meshes.contains_key(topic)) else {
             return;
         };
@@ -183,8 +184,8 @@ impl Router {
             return;
         }
         // A peer with a new stream may have restarted, and then knows none of its backoffs.
-        if is_early && !peer.caution.holds(now) && !std::mem::replace(&mut peer.grafted_early, true) {
-            peer.conduct.misbehaved();
+        if is_early && !peer.caution.is_active(now) && !std::mem::replace(&mut peer.grafted_early, true) {
+            peer.conduct.add_behaviour_penalty();
         }
         if is_early || peer.score < 0.0 || (is_full && !peer.is_outbound) {
             self.prune(from, topic, PRUNE_BACKOFF, now);
@@ -193,8 +194,14 @@ impl Router {
         }
     }
 
-    /// A peer has taken us out of its mesh.
-    pub(super) fn pruned(&mut self, from: &PeerId, name: &[u8], backoff_seconds: Option<u64>, now: Instant) {
+    /// Handles a PRUNE from a peer.
+    pub(super) fn on_prune(
+        &mut self,
+        from: &PeerId,
+        name: &[u8],
+        backoff_seconds: Option<u64>,
+        now: Instant,
+    ) {
         let Some(topic) = self.names.topic(name) else { return };
         let backoff =
             backoff_seconds.filter(|seconds| *seconds > 0).map_or(PRUNE_BACKOFF, Duration::from_secs);
@@ -206,17 +213,17 @@ impl Router {
     }
 
     /// The mesh's peers with their scores and whether we dialled them.
-    fn standings(&self, topic: Topic) -> Vec<(PeerId, f64, bool)> {
+    fn mesh_scores(&self, topic: Topic) -> Vec<(PeerId, f64, bool)> {
         let standing = |id: &PeerId| self.peers.get(id).map(|peer| (*id, peer.score, peer.is_outbound));
         self.mesh(topic).iter().filter_map(standing).collect()
     }
 
-    /// Brings every mesh back to its size and makeup.
-    pub(super) fn tend_meshes(&mut self, now: Instant) {
+    /// Restores each mesh's size and composition.
+    pub(super) fn maintain_meshes(&mut self, now: Instant) {
         for id in self.peers.keys().copied().collect::<Vec<_>>() {
             self.graft_again(&id, now);
         }
-        // GRAFTs are scarce while streams are new, so the thinnest meshes come first.
+        // GRAFTs are throttled on new streams, so the smallest meshes come first.
         let mut topics: Vec<_> = self.meshes.keys().copied().collect();
         for size in 0..FIRST_PEERS {
             for topic in &topics {
@@ -228,7 +235,7 @@ impl Router {
         topics.sort_by_key(|topic| self.mesh(*topic).len());
         for topic in topics {
             let (mut standings, mut leaving): (Vec<_>, Vec<_>) =
-                self.standings(topic).into_iter().partition(|(_, score, _)| *score >= 0.0);
+                self.mesh_scores(topic).into_iter().partition(|(_, score, _)| *score >= 0.0);
             if standings.len() > MESH_HIGH {
                 order_for_staying(&mut standings);
                 leaving.extend(standings.drain(TARGET..));
@@ -253,7 +260,8 @@ impl Router {
     }
 }
 
-/// Orders a mesh that is too large: the best by score, then as many of those we dialled as are lacking, then the rest at random.
+/// Sorts an oversized mesh by who stays: the best scores, then enough outbound peers for the quota, then the
+/// rest at random.
 fn order_for_staying(standings: &mut [(PeerId, f64, bool)]) {
     standings.shuffle(&mut rand::rng());
     standings.sort_by(|one, other| other.1.total_cmp(&one.1));

@@ -1,10 +1,12 @@
-//! Messages: taking them in, the verdict, relaying, publishing.
+//! Receives, relays and publishes messages, and applies verdicts.
 //!
-//! **Author and signature.** The Go node penalises whoever forwards a message with a signature. So do we, before it counts as seen.
-//! It takes any author or none, but knows all messages without a readable one by one and the same id. With an author of our making such a
-//! message would be new to it, and rejected as its forwarder's duplicate one hop later. So we use it, and relay only a copy that has an author.
+//! **Author and signature.** The Go node penalises whoever forwards a message with a signature. So do we,
+//! before it counts as seen. It accepts any author or none, but gives all messages without a valid author the
+//! same ID. If we added an author, the message would be new to it, and rejected as its forwarder's duplicate
+//! one hop later. So we process it, but relay only a copy that has an author.
 //!
-//! **Pace.** A peer that has sent us a message, or declined it, needs no copy. So what we only relay waits for as long as its [`Urgency`] allows.
+//! **Pace.** A peer that has sent us a message, or an IDONTWANT, needs no copy. So relaying is delayed as
+//! long as the message's [`Urgency`] allows.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -16,7 +18,7 @@ use rand::seq::SliceRandom;
 use super::Router;
 use crate::drops::DropReason;
 use crate::event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
-use crate::gossip::cache::Naming;
+use crate::gossip::cache::Authorship;
 use crate::gossip::message_id::{Author, Id, Key};
 use crate::gossip::outbox::Lane;
 use crate::gossip::params::{IDONTWANT_FROM, MAX_PUBLISH_BYTES, MESH_TARGET};
@@ -28,19 +30,20 @@ use crate::traffic::count;
 
 /// How long messages of [`Urgency::Medium`] and [`Urgency::Low`] wait.
 pub(super) const HOLDS: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(500)];
-/// How much longer each may wait, so that several leave in one write.
+/// Extra delay allowed per hold, to batch messages into one write.
 const SLACKS: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(50)];
 /// A message of this size takes long enough to send that its IDONTWANT is worth a write of its own.
 const LARGE: usize = 16 * 1024;
-/// Peers that are noted for one message: twice the largest mesh.
-const MAX_BROUGHT: usize = 24;
+/// Max forwarders noted per message: twice the largest mesh.
+const MAX_FORWARDERS: usize = 24;
 
-/// Accepted messages that are held, for each of [`HOLDS`], by the time when they may leave. Each is in the cache, so they are as bounded.
+/// Accepted messages that wait to be relayed, by due time, for each of [`HOLDS`]. All are in the cache, which
+/// bounds them.
 pub(super) type Held = [BTreeMap<Instant, Vec<Key>>; 2];
 
-/// A message's author, its frame as it is relayed, and the data within that. An author proves nothing, so one that Go reads and
-/// libp2p would penalise is replaced by the forwarder.
-fn framed(message: &Message<'_>, from: &PeerId) -> (Option<PeerId>, (Frame, Bytes)) {
+/// Returns a message's author, its frame for relaying, and the data in it. An author proves nothing, so one
+/// that only Go accepts is replaced by the forwarder.
+fn reframe(message: &Message<'_>, from: &PeerId) -> (Option<PeerId>, (Frame, Bytes)) {
     match Author::read(message.author) {
         Author::Peer(author) => (Some(author), message.frame()),
         Author::GoOnly => (Some(*from), Message { author: &from.to_bytes(), ..*message }.frame()),
@@ -49,7 +52,7 @@ fn framed(message: &Message<'_>, from: &PeerId) -> (Option<PeerId>, (Frame, Byte
 }
 
 impl Router {
-    pub(super) fn message(&mut self, from: &PeerId, message: &Message<'_>, now: Instant) {
+    pub(super) fn on_message(&mut self, from: &PeerId, message: &Message<'_>, now: Instant) {
         let Some(topic) = self.names.topic(message.topic).filter(|topic| self.meshes.contains_key(topic))
         else {
             return self.drops.count(DropReason::TopicNotJoined);
@@ -63,28 +66,30 @@ impl Router {
         }
         let key = self.keys.of(topic, message.data);
         if let Some(entry) = self.cache.get_mut(key) {
-            if !entry.brought.is_empty() && entry.brought.len() < MAX_BROUGHT && !entry.brought.contains(from)
+            if !entry.forwarders.is_empty()
+                && entry.forwarders.len() < MAX_FORWARDERS
+                && !entry.forwarders.contains(from)
             {
-                entry.brought.push(*from);
+                entry.forwarders.push(*from);
             }
-            if entry.naming != Naming::Named
-                && let (Some(author), (frame, _)) = framed(message, from)
-                && let Some(Naming::Withheld(urgency)) = self.cache.name(key, author, frame)
+            if entry.naming != Authorship::Named
+                && let (Some(author), (frame, _)) = reframe(message, from)
+                && let Some(Authorship::Withheld(urgency)) = self.cache.set_author(key, author, frame)
             {
-                self.pass_on(key, message.data.len(), urgency, now, now);
+                self.relay(key, message.data.len(), urgency, now, now);
             }
         } else if !self.seen.contains(key) {
-            self.hand_up(from, topic, key, message, now);
+            self.deliver(from, topic, key, message, now);
         } else if self.seen.is_rejected(key) {
-            let id = Id::of(message.data).on(topic);
+            let id = Id::of(message.data).key_for(topic);
             if !self.peers.get(from).is_some_and(|peer| peer.requests.was_asked(id)) {
                 self.penalise(from, topic, now);
             }
         }
     }
 
-    /// Takes in a new message. One that finds no room does not count as seen, so another copy can still come.
-    fn hand_up(&mut self, from: &PeerId, topic: Topic, key: Key, message: &Message<'_>, now: Instant) {
+    /// Queues a new message for validation. Without room it does not count as seen, so a copy can follow.
+    fn deliver(&mut self, from: &PeerId, topic: Topic, key: Key, message: &Message<'_>, now: Instant) {
         count(&mut self.messages_in);
         let size = message.data.len();
         let has_room = size <= MAX_PUBLISH_BYTES && self.cache.has_room(size);
@@ -92,14 +97,14 @@ impl Router {
             self.asking.forgive_all();
             return self.drops.count(DropReason::EventQueueFull);
         };
-        let (author, (frame, data)) = framed(message, from);
+        let (author, (frame, data)) = reframe(message, from);
         if author.is_none() {
             self.drops.count(DropReason::AuthorMissing);
         }
         let id = Id::of(message.data);
         let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic, arrived: now };
         self.seen.insert(key);
-        self.seen.insert(id.on(topic));
+        self.seen.insert(id.key_for(topic));
         self.cache.insert(key, id, topic, frame, Some((author, *from)));
         let received_at = common::time::now();
         place.send(NetworkEvent::Message(InboundMessage {
@@ -112,24 +117,24 @@ impl Router {
         }));
     }
 
-    /// A message was not judged, for lack of room: another copy is taken, and asked for.
+    /// Forgets a message dropped for lack of room, so that we can fetch another copy.
     pub(crate) fn turn_away(&mut self, receipt: &Receipt) {
         if let Some(entry) = self.cache.remove(receipt.key) {
             self.seen.remove(receipt.key);
-            self.seen.remove(entry.id.on(entry.topic));
+            self.seen.remove(entry.id.key_for(entry.topic));
             self.asking.forgive_all();
         }
     }
 
-    /// Tells the mesh that we need no copy of a large message. It must be valid: an id names no topic and can be forged, so
-    /// a stranger could otherwise have us decline an honest message.
-    fn decline_copies(&mut self, key: Key) {
+    /// Sends the mesh an IDONTWANT for a large message. It must be valid: an ID names no topic and can be
+    /// forged, so an attacker could otherwise make us decline an honest message.
+    fn send_idontwant(&mut self, key: Key) {
         let Some(entry) = self.cache.get_mut(key) else { return };
         let frame = Control::idontwant(entry.id).frame();
         let mesh = self.meshes.get(&entry.topic).into_iter().flat_map(|mesh| &mesh.peers);
-        for other in mesh.filter(|peer| !entry.brought.contains(peer)) {
+        for other in mesh.filter(|peer| !entry.forwarders.contains(peer)) {
             if let Some(peer) = self.peers.get_mut(other).filter(|peer| peer.takes_idontwant)
-                && peer.outbox.hint(&frame)
+                && peer.outbox.queue_hint(&frame)
                 && entry.frame.len() >= LARGE
             {
                 peer.outbox.wake();
@@ -137,7 +142,7 @@ impl Router {
         }
     }
 
-    /// A peer brought an invalid message. It pays for that even if it has left since.
+    /// Penalises a peer for an invalid message, even if it has since disconnected.
     fn penalise(&mut self, id: &PeerId, topic: Topic, now: Instant) {
         if let Some(peer) = self.peers.get_mut(id) {
             peer.conduct.delivered_invalid(topic);
@@ -147,13 +152,19 @@ impl Router {
         }
     }
 
-    /// Acts on a verdict; `urgency` is that of an accepted message.
-    pub(crate) fn judged(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency, now: Instant) {
+    /// Applies a verdict. `urgency` matters only for an acceptance.
+    pub(crate) fn apply_verdict(
+        &mut self,
+        receipt: &Receipt,
+        verdict: Verdict,
+        urgency: Urgency,
+        now: Instant,
+    ) {
         let Receipt { key, from, topic, .. } = *receipt;
         let Some(entry) = self.cache.get_mut(key).filter(|entry| !entry.is_accepted()) else {
             return self.drops.count(DropReason::VerdictTooLate);
         };
-        let (id, is_named) = (entry.id, entry.naming == Naming::Named);
+        let (id, is_named) = (entry.id, entry.naming == Authorship::Named);
         match verdict {
             Verdict::Accept => {
                 self.admission.note_accepted();
@@ -161,32 +172,33 @@ impl Router {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
                 if is_named {
-                    return self.pass_on(key, receipt.size, urgency, receipt.arrived, now);
+                    return self.relay(key, receipt.size, urgency, receipt.arrived, now);
                 }
-                entry.naming = Naming::Withheld(urgency);
+                entry.naming = Authorship::Withheld(urgency);
             }
             Verdict::Ignore => drop(self.cache.remove(key)),
             Verdict::Reject(_) => {
                 self.seen.reject(key);
-                for peer in self.cache.remove(key).into_iter().flat_map(|entry| entry.brought) {
+                for peer in self.cache.remove(key).into_iter().flat_map(|entry| entry.forwarders) {
                     self.penalise(&peer, topic, now);
                 }
             }
         }
         // It may have been a forgery with the id of a message that is still to come.
-        self.seen.reject(id.on(topic));
+        self.seen.reject(id.key_for(topic));
     }
 
-    /// Relays a valid message, now or after its hold, and has it announced.
-    fn pass_on(&mut self, key: Key, size: usize, urgency: Urgency, arrived: Instant, now: Instant) {
+    /// Relays a valid message, now or after its hold, and announces it.
+    fn relay(&mut self, key: Key, size: usize, urgency: Urgency, arrived: Instant, now: Instant) {
         self.cache.accept(key);
         if size >= IDONTWANT_FROM {
-            self.decline_copies(key);
+            self.send_idontwant(key);
         }
         match urgency {
             Urgency::Now | Urgency::High => self.forward(key, now),
             Urgency::Medium => self.held[0].entry(now + HOLDS[0]).or_default().push(key),
-            // These come in bursts and queue for validation. Copies arrive during that wait too, so it counts.
+            // These come in bursts and queue for validation. Copies arrive during that wait too, so it
+            // counts.
             Urgency::Low => self.held[1].entry(arrived + HOLDS[1]).or_default().push(key),
         }
     }
@@ -196,7 +208,7 @@ impl Router {
         self.held.iter().zip(SLACKS).filter_map(|(held, slack)| Some(*held.keys().next()? + slack)).min()
     }
 
-    /// Passes on what has been held long enough.
+    /// Relays the held messages that are due.
     pub(crate) fn release(&mut self, now: Instant) {
         for class in 0..HOLDS.len() {
             while let Some(due) = self.held[class].first_entry().filter(|first| *first.key() <= now) {
@@ -205,24 +217,25 @@ impl Router {
         }
     }
 
-    /// Sends a message to the mesh peers that have not brought it. Not to its author: the Go node penalises that.
+    /// Sends a message to the mesh peers that did not send it. Not to its author: the Go node penalises that.
     fn forward(&mut self, key: Key, now: Instant) {
         let Some(entry) = self.cache.get_mut(key) else { return };
-        let brought = std::mem::take(&mut entry.brought);
+        let forwarders = std::mem::take(&mut entry.forwarders);
         let mesh = self.meshes.get(&entry.topic).into_iter().flat_map(|mesh| &mesh.peers);
-        for id in mesh.filter(|id| !brought.contains(id) && Some(**id) != entry.author) {
+        for id in mesh.filter(|id| !forwarders.contains(id) && Some(**id) != entry.author) {
             if let Some(peer) = self.peers.get_mut(id) {
                 peer.outbox.send(Lane::Relayed, entry.id, &entry.frame, now);
             }
         }
     }
 
-    /// Has all own messages written that wait.
+    /// Flushes all our own queued messages.
     pub(crate) fn flush(&self) {
         self.peers.values().for_each(|peer| peer.outbox.flush());
     }
 
-    /// Queues an own message for the mesh, filled up with other subscribers while it is thin. It leaves at the next [`Self::flush`] at the latest.
+    /// Queues our message for the mesh, topped up with other subscribers if the mesh is small. It is sent by
+    /// the next [`Self::flush`] at latest.
     pub(crate) fn publish(
         &mut self,
         topic: Topic,
@@ -255,14 +268,16 @@ impl Router {
         let (frame, _) = Message { author, data, sequence, topic: name.as_bytes(), signature: None }.frame();
         let mut is_sent = false;
         for recipient in &recipients {
-            is_sent |=
-                self.peers.get_mut(recipient).is_some_and(|peer| peer.outbox.put(Lane::Own, id, &frame, now));
+            is_sent |= self
+                .peers
+                .get_mut(recipient)
+                .is_some_and(|peer| peer.outbox.enqueue(Lane::Own, id, &frame, now));
         }
         if !is_sent {
             return Err(PublishError::PeersBusy);
         }
         self.seen.insert(key);
-        self.seen.insert(id.on(topic));
+        self.seen.insert(id.key_for(topic));
         self.cache.insert(key, id, topic, frame, None);
         self.cache.accept(key);
         count(&mut self.messages_out);

@@ -1,6 +1,6 @@
-//! Who is pinged when. A peer that may announce messages needs a recent pong; of the others it is only asked whether they are alive.
+//! Schedules pings. A peer that may send IHAVEs needs a recent pong; the others only get a liveness check.
 //!
-//! Pings leave at heartbeats, and those of one pace at the same one, so they wake the thread for their answers alone.
+//! Pings go out at heartbeats, those of one interval together, so only their pongs wake the thread.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,19 +12,20 @@ use tokio::sync::Notify;
 use super::{Peer, Router};
 use crate::gossip::params::HISTORY_LENGTH;
 
-/// Heartbeats between the pings of a peer that may announce: 2.8 s. A timely answer comes before the last one expires.
-const OFTEN: u64 = HISTORY_LENGTH as u64 - 2;
-/// The same for the others: 8.4 s. A Go node ends a ping stream that has been idle for 10 s.
-const SELDOM: u64 = 3 * OFTEN;
+/// Heartbeats between pings to a peer that may send IHAVEs: 2.8 s. A timely pong comes before the last one
+/// expires.
+const FAST_INTERVAL: u64 = HISTORY_LENGTH as u64 - 2;
+/// Ping interval of other peers: 8.4 s. A Go node closes a ping stream idle for 10 s.
+const SLOW_INTERVAL: u64 = 3 * FAST_INTERVAL;
 
 impl Router {
-    /// What tells that a peer's next ping is due; none if it has left.
+    /// The signal for a peer's next ping; `None` if it has left.
     pub(in crate::gossip) fn ping_due(&self, id: &PeerId) -> Option<Arc<Notify>> {
         self.peers.get(id).map(|peer| Arc::clone(&peer.ping_due))
     }
 
-    /// A ping came back.
-    pub(in crate::gossip) fn ponged(
+    /// Records a pong.
+    pub(in crate::gossip) fn on_pong(
         &mut self,
         id: &PeerId,
         link: ConnectionId,
@@ -36,21 +37,22 @@ impl Router {
         }
     }
 
-    /// Has those pinged whose turn it is.
+    /// Triggers the pings that are due.
     pub(super) fn ping(&mut self, now: Instant) {
         for (id, peer) in &self.peers {
-            let needs_pong = self.heartbeats.is_multiple_of(OFTEN) || !self.pongs.is_current(id, now);
-            if self.heartbeats.is_multiple_of(SELDOM) || (needs_pong && self.may_announce(id, peer)) {
-                self.pongs.asked(id, now);
+            let needs_pong = self.heartbeats.is_multiple_of(FAST_INTERVAL) || !self.pongs.is_current(id, now);
+            if self.heartbeats.is_multiple_of(SLOW_INTERVAL) || (needs_pong && self.may_announce(id, peer)) {
+                self.pongs.note_ping(id, now);
                 peer.ping_due.notify_waiters();
             }
         }
     }
 
-    /// Announcements go to those outside a mesh. A peer may see a mesh otherwise than we do, so one that has announced of late counts too.
+    /// Whether the peer may send us IHAVEs, which go to non-mesh peers. It may see a mesh differently, so a
+    /// recent IHAVE counts too.
     fn may_announce(&self, id: &PeerId, peer: &Peer) -> bool {
         let is_outside = |topic| self.meshes.get(topic).is_some_and(|mesh| !mesh.peers.contains(id));
-        peer.announced_in.is_some_and(|heartbeat| heartbeat + SELDOM > self.heartbeats)
+        peer.announced_in.is_some_and(|heartbeat| heartbeat + SLOW_INTERVAL > self.heartbeats)
             || !peer.caution.owed.is_empty()
             || peer.topics.iter().any(is_outside)
     }

@@ -1,4 +1,4 @@
-//! A router between two peers, and what one's stream does to it: for the comparison with Go. Not in the node.
+//! Feeds a stream to a router between two peers, to compare the result with Go. Not part of the node.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
@@ -13,14 +13,14 @@ use crate::{NetworkEvent, Topic, Urgency, Verdict};
 
 /// The one topic that the router is on.
 pub(crate) const TOPIC: &str = "ssv.v2.0";
-/// More messages than a fuzzer's input has room for.
+/// More messages than fit in a fuzzer's input.
 const QUEUE: usize = 4096;
 
-/// What came of a forwarder's stream, if all data is valid.
+/// A peer's stream's result, if all messages are valid.
 pub(crate) struct Heard {
     pub keeps_stream: bool,
     pub is_penalised: bool,
-    /// The data and the id of each message that was handed up.
+    /// The data and ID of each message passed to validation.
     pub taken: Vec<(Vec<u8>, [u8; 12])>,
     /// The stream to the other peer, which is in the mesh.
     pub sent: Vec<u8>,
@@ -31,7 +31,7 @@ pub(crate) fn peer(number: u8) -> Option<PeerId> {
     PeerId::from_bytes(&[&[0x12, 32][..], &[number; 32]].concat()).ok()
 }
 
-/// Gives whole RPCs to a new router.
+/// Feeds RPCs to a fresh router.
 pub(crate) fn hear(stream: &[u8]) -> Option<Heard> {
     static RULES: LazyLock<Option<WireRules>> =
         LazyLock::new(|| NetworkRules::builtin("mainnet").ok().as_ref().map(WireRules::new));
@@ -45,16 +45,16 @@ pub(crate) fn hear(stream: &[u8]) -> Option<Heard> {
         router.receive(&id, &greeting, now).ok()?;
     }
     let keeps_stream = router.receive(&forwarder, stream, now).is_ok_and(<[u8]>::is_empty);
-    // Before it earns credit that could hide a penalty.
+    // Read before the peer earns offsetting score.
     let is_penalised = router.score(&forwarder)? < 0.0;
     let (mut taken, mut sent) = (Vec::new(), Vec::new());
     while let Ok(NetworkEvent::Message(message)) = handed_up.try_recv() {
-        router.judged(&message.receipt, Verdict::Accept, Urgency::Now, now);
+        router.apply_verdict(&message.receipt, Verdict::Accept, Urgency::Now, now);
         taken.push((message.data.to_vec(), message.receipt.id));
     }
     loop {
         let mut write = Vec::new();
-        router.peers.get_mut(&listener)?.outbox.take(&mut write);
+        router.peers.get_mut(&listener)?.outbox.take_next_write(&mut write);
         if write.is_empty() {
             return Some(Heard { keeps_stream, is_penalised, taken, sent });
         }

@@ -1,4 +1,5 @@
-//! What the service needs to notice that it hears nothing, and to mend that: which streams are open, who delivers, and other peers in a mesh.
+//! Lets the service detect and fix silent topics: reports open streams and first deliveries, and replaces
+//! mesh members.
 
 use std::time::Instant;
 
@@ -15,19 +16,19 @@ impl Router {
         self.links.open_streams(id)
     }
 
-    /// How much a peer was of late the first to bring, on these topics; only good for comparing peers.
+    /// A peer's recent first deliveries on these topics; only good for comparing peers.
     pub(crate) fn first_deliveries(&self, id: &PeerId, topics: impl IntoIterator<Item = Topic>) -> f64 {
         let Some(peer) = self.peers.get(id) else { return 0.0 };
         topics.into_iter().map(|topic| peer.conduct.first_deliveries(topic)).sum()
     }
 
-    /// The subscribers that could be taken into a mesh now.
+    /// The subscribers that could be grafted now.
     pub(crate) fn graftable(&self, topic: Topic, now: Instant) -> Vec<PeerId> {
         self.outside_mesh(topic, |id, peer| self.may_graft(id, peer, topic, now))
     }
 
-    /// Takes those of `newcomers` into a mesh that may come. Once it has its size, each displaces the member that brought least, the oldest
-    /// first; never a trusted one.
+    /// Grafts the eligible `newcomers`. In a full mesh, each displaces the member with the fewest first
+    /// deliveries, oldest first; never a trusted peer.
     pub(crate) fn renew_mesh(&mut self, topic: Topic, newcomers: &[PeerId], now: Instant) {
         let may_go = |id: &&PeerId| !newcomers.contains(id) && !self.trusted.contains(id);
         let mut members: Vec<_> = self
@@ -39,7 +40,7 @@ impl Router {
         members.sort_by(|one, other| one.1.total_cmp(&other.1));
         let mut members = members.into_iter();
         for id in self.graftable(topic, now).iter().filter(|id| newcomers.contains(id)) {
-            self.take_in(id, topic, now);
+            self.graft_peer(id, topic, now);
             if self.mesh(topic).len() > MESH_TARGET.into()
                 && let Some((member, _)) = members.next()
             {

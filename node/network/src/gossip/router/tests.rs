@@ -94,7 +94,7 @@ impl World {
     }
 
     fn judge(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency) {
-        self.router.judged(receipt, verdict, urgency, self.now);
+        self.router.apply_verdict(receipt, verdict, urgency, self.now);
         self.wait(Duration::ZERO);
     }
 
@@ -115,7 +115,7 @@ impl World {
 
     fn got(&mut self, peer: &PeerId) -> Vec<Got> {
         let (mut bytes, mut got) = (Vec::new(), Vec::new());
-        self.router.peers.get_mut(peer).unwrap().outbox.take(&mut bytes);
+        self.router.peers.get_mut(peer).unwrap().outbox.take_next_write(&mut bytes);
         let mut stream = &bytes[..];
         while let Some((rpc, rest)) = wire::split(stream).unwrap() {
             let note = |part: Part<'_>| match part {
@@ -418,7 +418,7 @@ fn no_copies_are_declined_of_a_message_that_is_not_accepted() {
 fn a_peer_that_cannot_be_asked_keeps_us_from_asking_nobody_else() {
     let mut world = World::new();
     let peers = world.mesh();
-    while world.router.peers.get_mut(&peers[0]).unwrap().outbox.hint(&[0; 1024]) {}
+    while world.router.peers.get_mut(&peers[0]).unwrap().outbox.queue_hint(&[0; 1024]) {}
     for peer in [0, 0, 1] {
         world.says(&peers[peer], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
     }

@@ -1,4 +1,5 @@
-//! Real nodes on 127.0.0.1 for the tests. Everything waits for events; the deadline only ends a test that has failed.
+//! Real nodes on 127.0.0.1 for the tests. Everything waits for events; the deadline only ends a test that has
+//! failed.
 
 pub mod dns;
 pub mod gateway;
@@ -36,7 +37,8 @@ pub fn rules_with(line: &str, other: &str) -> Arc<NetworkRules> {
     Arc::new(NetworkRules::from_toml(&LOCAL.replace(line, other)).unwrap())
 }
 
-/// The configuration of one node, by its ports. It has an address of its own: no other test can take the ports while the node is down.
+/// The configuration of one node, by its ports. It has an address of its own: no other test can take the
+/// ports while the node is down.
 pub fn restarting(host: u8) -> impl Fn(u16, u16) -> NetworkConfig {
     let (key, address) = (NetworkKey::generate(), IpAddr::from([127, 0, 0, host]));
     move |tcp_port, udp_port| NetworkConfig {

@@ -1,4 +1,5 @@
-//! A peer of another implementation, driven by hand: plain gossipsub on subnet 114, and the answer to a handshake.
+//! A peer of another implementation, driven by hand: plain gossipsub on subnet 114, and the answer to a
+//! handshake.
 
 use std::io;
 

@@ -147,7 +147,7 @@ fn a_peer_that_asks_gets_a_message_that_it_declined_and_one_in_its_name_under_ou
     world.says(&asker, &Control::idontwant(Id::of(b"m")).frame());
     world.says(&asker, &Control::iwant(&[Id::of(b"m"); 3]).frame());
     let mut bytes = Vec::new();
-    world.router.peers.get_mut(&asker).unwrap().outbox.take(&mut bytes);
+    world.router.peers.get_mut(&asker).unwrap().outbox.take_next_write(&mut bytes);
     let (author, topic) = (&world.router.own_id, NAME.as_bytes());
     assert_eq!(bytes, Message { author, data: b"m", topic, ..Message::default() }.frame().0);
 }
@@ -164,5 +164,5 @@ fn valid_messages_however_many_are_no_flood() {
         assert!(world.brings_as(&peers[1], author, NAME, data).is_none());
     }
     assert_eq!(world.router.drops.get(DropReason::MessageRate), 0);
-    assert!(world.router.flooding().is_empty());
+    assert!(world.router.take_flooding().is_empty());
 }

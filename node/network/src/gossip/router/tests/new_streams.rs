@@ -21,14 +21,14 @@ impl World {
     /// A peer connects, opens its stream and tells that it is on all our topics.
     fn connects(&mut self, peer: &PeerId) {
         self.router.add_peer(*peer, true, None, self.now);
-        self.router.speaks(peer, self.now);
+        self.router.on_inbound_stream(peer, self.now);
         self.says(peer, &self.router.all_subscriptions());
     }
 
     /// For each RPC that a peer got, the topics that it joins; and all topics on which the peer was grafted.
     fn told(&mut self, peer: &PeerId) -> (Vec<Vec<String>>, Vec<String>) {
         let (mut bytes, mut joins, mut grafts) = (Vec::new(), Vec::new(), Vec::new());
-        self.router.peers.get_mut(peer).unwrap().outbox.take(&mut bytes);
+        self.router.peers.get_mut(peer).unwrap().outbox.take_next_write(&mut bytes);
         let (mut stream, text) = (&bytes[..], |name: &[u8]| String::from_utf8(name.to_vec()).unwrap());
         while let Some((rpc, rest)) = wire::split(stream).unwrap() {
             let mut joined = Vec::new();
@@ -72,7 +72,7 @@ fn every_stream_of_a_peer_is_answered_with_our_topics_the_first_too() {
     let (mut world, peer) = (World::new(), PeerId::random());
     world.router.add_peer(peer, true, None, world.now);
     for _ in 0..2 {
-        world.router.speaks(&peer, world.now);
+        world.router.on_inbound_stream(&peer, world.now);
         assert_eq!(world.told(&peer).0, [[NAME, "ssv.v2.2"]]);
     }
 }
@@ -94,12 +94,12 @@ fn all_topics_of_two_forks_are_told_in_rpcs_that_go_takes_and_heard_from_several
         world.router.join(Topic { fork: SsvFork::Boole, ..topic(subnet) }, world.now);
     }
     world.router.add_peer(peer, true, None, world.now);
-    world.router.speaks(&peer, world.now);
+    world.router.on_inbound_stream(&peer, world.now);
     let rpcs = world.told(&peer).0;
     assert!(rpcs.iter().all(|rpc| rpc.len() <= 129));
     assert_eq!(rpcs.iter().flatten().collect::<BTreeSet<_>>().len(), 256);
     world.says(&peer, &world.router.all_subscriptions());
-    assert_eq!(world.router.changes().len(), 256);
+    assert_eq!(world.router.take_changes().len(), 256);
 }
 
 #[test]
@@ -110,16 +110,16 @@ fn a_mesh_peer_is_grafted_again_when_the_stream_of_either_side_is_replaced() {
             Link { id, is_outbound: true, since: world.now, is_mute: false, streams: Default::default() };
         world.router.links.add(peer, link);
         world.connects(&peer);
-        world.router.opened(&peer, id, true, &mut Vec::new(), world.now).unwrap();
+        world.router.on_outbound_stream(&peer, id, true, &mut Vec::new(), world.now).unwrap();
         for _ in 0..2 {
             (0..3).for_each(|_| world.heartbeat());
             let mut grafts = world.told(&peer).1;
             grafts.sort();
             assert_eq!(grafts, [NAME, "ssv.v2.2"]);
             if is_ours {
-                world.router.opened(&peer, id, true, &mut Vec::new(), world.now).unwrap();
+                world.router.on_outbound_stream(&peer, id, true, &mut Vec::new(), world.now).unwrap();
             } else {
-                world.router.speaks(&peer, world.now);
+                world.router.on_inbound_stream(&peer, world.now);
             }
         }
     }
@@ -134,7 +134,7 @@ fn a_peer_that_holds_backoffs_unknown_to_us_gets_one_graft_in_their_time() {
     assert_eq!(world.router.meshes.values().filter(|mesh| mesh.peers == [peer]).count(), 64);
     world.told(&peer);
     // Its PRUNEs were lost with a stream.
-    world.router.speaks(&peer, world.now);
+    world.router.on_inbound_stream(&peer, world.now);
     assert_eq!(world.refuses(&peer, MINUTE - 2), 1);
     (0..3).for_each(|_| world.heartbeat());
     assert_eq!(world.told(&peer).1.len(), 64);
