@@ -1,7 +1,8 @@
 //! Collects the receipt proofs that a checkpoint needs, for a node that serves or writes one.
 //!
-//! The store is the only memory: a run asks for what it lacks, newest first, so it goes on where the last one ended. Only blocks with a
-//! registration or a wanted fee recipient are read, one request at a time, at the pace of the clients that are given.
+//! The store is the only state: a run fetches the missing proofs, newest first, and so resumes where the last
+//! run ended. Only blocks with a registration or a wanted fee recipient are read, one request at a time, at
+//! the given clients' rate limit.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,22 +18,23 @@ use execution::{CallError, Client, Clients, Header, Query};
 use types::receipts::ReceiptProof;
 use types::{Address, Root};
 
-/// After so many blocks in a row that cannot be had, the older ones are not asked for: a client prunes from the oldest on.
+/// After this many unavailable blocks in a row, older blocks are not requested: clients prune the oldest
+/// first.
 const MISSES: u32 = 3;
-/// A stream with so many false proofs is not worth the headers that the rest would take.
+/// Give up on a stream after this many invalid proofs, to save header requests.
 const FALSE_PROOFS: u32 = 1_000;
-/// Blocks that are searched for fee recipients at a time; fewer near the oldest that a client has.
+/// Blocks per search for fee recipient changes; fewer near a client's oldest block.
 const SEARCH: RangeInclusive<u64> = 64..=65_536;
 
 /// Why proofs are missing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MissingProofs {
-    /// Asking again is of no use.
+    /// Receipts are pruned.
     #[error(
         "no execution client has their receipts: add one that keeps old receipts to execution.history_urls"
     )]
     Pruned,
-    /// Another run may get them.
+    /// A retry may succeed.
     #[error("{0}: check the execution client and the data directory")]
     Failed(String),
 }
@@ -49,11 +51,11 @@ impl From<CallError> for MissingProofs {
     }
 }
 
-/// One run, for one checkpoint.
+/// Fetches receipt proofs.
 pub struct Collector {
     store: ProofStore,
     checkpoint: Head,
-    /// Receipts are read of this block and later ones.
+    /// First block whose receipts are to be read.
     first: u64,
     wanted: Arc<Mutex<Wanted>>,
 }
@@ -68,13 +70,13 @@ impl Chain {
     async fn of(clients: &Clients, place: usize, checkpoint: &Head) -> Result<Self, MissingProofs> {
         let client = clients.connect(place).await?;
         let chain = Self { head: client.head().await?, client };
-        if chain.has((checkpoint.block, checkpoint.block_hash)).await? {
+        if chain.has_block((checkpoint.block, checkpoint.block_hash)).await? {
             return Ok(chain);
         }
         Err(MissingProofs::Failed(format!("the checkpoint's block {} is not in its chain", checkpoint.block)))
     }
 
-    async fn has(&self, (number, hash): (u64, Root)) -> Result<bool, CallError> {
+    async fn has_block(&self, (number, hash): (u64, Root)) -> Result<bool, CallError> {
         let header = reading::old_header(&self.client, number, &self.head).await?;
         Ok(header.is_some_and(|header| header.hash == hash))
     }
@@ -86,13 +88,14 @@ impl Chain {
 }
 
 impl Collector {
-    /// For what this checkpoint wants. Receipts are read from block `first` on: the contract's first, or the one after an earlier run's.
+    /// Creates a collector. Receipts are read from block `first` on: the contract's first, or the one after
+    /// an earlier run's.
     #[must_use]
     pub fn new(store: ProofStore, checkpoint: Head, wanted: Wanted, first: u64) -> Self {
         Self { store, checkpoint, first, wanted: Arc::new(Mutex::new(wanted)) }
     }
 
-    /// Fills the store. Returns how much has a proof then, and why the rest has none.
+    /// Fills the store. Returns the coverage, and why any proofs are still missing.
     pub async fn run(self, clients: &Clients, reporter: &dyn Reporter) -> (Coverage, Option<MissingProofs>) {
         if self.wanted.lock().coverage().is_complete() {
             return (Coverage::default(), None);
@@ -109,7 +112,7 @@ impl Collector {
         self.check_adopted(&chain).await?;
         let registrations = self.prove_registrations(&chain, reporter).await;
         let recipients = self.prove_recipients(&chain).await;
-        // A failure is told before pruning: it is tried again.
+        // Report failures first: they are retried.
         if registrations == Err(MissingProofs::Pruned) { recipients } else { registrations.and(recipients) }
     }
 
@@ -124,7 +127,7 @@ impl Collector {
             .map_err(|error| MissingProofs::Failed(format!("cannot store receipt proofs: {error}")))
     }
 
-    /// The first client that works, once the store has only proofs of its chain.
+    /// Connects to the first working client; drops proofs of other branches.
     async fn connect(&self, clients: &Clients) -> Result<Chain, MissingProofs> {
         let mut failure = "none is configured".to_owned();
         for place in clients.by_failures() {
@@ -140,12 +143,12 @@ impl Collector {
         Err(MissingProofs::Failed(failure))
     }
 
-    /// Holds the proofs after the store's anchor against their headers; all, if a reorg has taken that block. The checkpoint's block is the anchor
-    /// then, so a reorg during this run is found by the next.
+    /// Verifies the proofs after the store's anchor against their headers, or all if a reorg removed the
+    /// anchor. The checkpoint's block becomes the anchor, so the next run detects any later reorg.
     async fn drop_orphans(&self, chain: &Chain) -> Result<(), MissingProofs> {
         let (anchor, blocks) = self.blocking(|store, _| Ok((store.anchor(), store.blocks()))).await?;
         let checked = match anchor {
-            Some(anchor) if chain.has(anchor).await? => Some(anchor.0),
+            Some(anchor) if chain.has_block(anchor).await? => Some(anchor.0),
             Some(_) | None => None,
         };
         let (Head { block: last, block_hash, .. }, mut misses) = (self.checkpoint, 0);
@@ -157,14 +160,15 @@ impl Collector {
         for block in doubtful.into_iter().rev() {
             if let Some(root) = chain.receipts_root(block).await? {
                 self.blocking(move |store, _| store.keep_only(block, root)).await?;
-            } else if has_missed_enough(&mut misses) {
+            } else if count_miss(&mut misses) {
                 break;
             }
         }
         self.blocking(move |store, _| store.set_anchor((last, block_hash))).await
     }
 
-    /// Keeps the true and wanted ones of those that came with a checkpoint. The stream stays while the client lacks headers for it.
+    /// Stores the valid, wanted proofs that came with a checkpoint. Their file is kept while the client lacks
+    /// some headers.
     async fn check_adopted(&self, chain: &Chain) -> Result<(), MissingProofs> {
         let Some(mut stream) = self.blocking(|store, _| Ok(store.unchecked())).await? else { return Ok(()) };
         let (mut known, mut misses, mut false_proofs) = (None, 0, 0_u32);
@@ -178,17 +182,17 @@ impl Collector {
             };
             known = Some((proof.block, root));
             match root {
-                Some(root) if root == proof.root() => self.keep(vec![proof]).await?,
+                Some(root) if root == proof.root() => self.store_wanted(vec![proof]).await?,
                 Some(_) => false_proofs = false_proofs.saturating_add(1),
-                None if has_missed_enough(&mut misses) => break,
+                None if count_miss(&mut misses) => break,
                 None => {}
             }
         }
         self.blocking(move |store, _| if misses == 0 { store.drop_unchecked() } else { Ok(()) }).await
     }
 
-    /// Stores those that are wanted of one block's true proofs.
-    async fn keep(&self, mut proofs: Vec<ReceiptProof>) -> Result<(), MissingProofs> {
+    /// Stores a block's verified proofs, if they are wanted.
+    async fn store_wanted(&self, mut proofs: Vec<ReceiptProof>) -> Result<(), MissingProofs> {
         self.blocking(move |store, wanted| {
             proofs.retain(|proof| wanted.needs(proof));
             store.put_all(&proofs)?;
@@ -216,11 +220,11 @@ impl Collector {
             match self.prove(chain, block).await {
                 Ok(proofs) => {
                     misses = 0;
-                    self.keep(proofs).await?;
+                    self.store_wanted(proofs).await?;
                 }
                 Err(error) => {
                     outcome = outcome.and(Err(error.into()));
-                    if has_missed_enough(&mut misses) {
+                    if count_miss(&mut misses) {
                         break;
                     }
                 }
@@ -230,14 +234,15 @@ impl Collector {
         outcome
     }
 
-    /// Rows do not say when a fee recipient was chosen, so the client's index is searched backwards. A hole in it costs a proof, no more.
+    /// Rows do not say when a fee recipient was set, so search the client's log index backwards. A gap in it
+    /// only costs a proof.
     async fn prove_recipients(&self, chain: &Chain) -> Result<(), MissingProofs> {
         let (mut end, mut width) = (Some(self.checkpoint.block), *SEARCH.end());
         let (mut outcome, mut misses) = (Ok(()), 0);
         while let Some(last) = end.filter(|last| *last >= self.first && self.wanted.lock().lacks_recipients())
         {
             let first = last.saturating_sub(width.saturating_sub(1)).max(self.first);
-            let mut blocks = match self.last_choices(chain, first..=last).await {
+            let mut blocks = match self.last_recipient_changes(chain, first..=last).await {
                 Err(ReadError::Pruned(_)) if width > *SEARCH.start() => {
                     width = width.min(last.saturating_sub(first)) / 2 + 1;
                     continue;
@@ -247,16 +252,17 @@ impl Collector {
             };
             blocks.sort_unstable();
             blocks.dedup();
-            // The newest first, or an owner's earlier choice of the same address in another's block would stand for its last.
+            // Newest first, or an owner's earlier change to the same address, in a shared block, would pass
+            // for its last.
             for block in blocks.into_iter().rev() {
                 match self.prove(chain, block).await {
                     Ok(proofs) => {
                         misses = 0;
-                        self.keep(proofs).await?;
+                        self.store_wanted(proofs).await?;
                     }
                     Err(error) => {
                         outcome = outcome.and(Err(error.into()));
-                        if has_missed_enough(&mut misses) {
+                        if count_miss(&mut misses) {
                             return outcome;
                         }
                     }
@@ -267,8 +273,12 @@ impl Collector {
         outcome
     }
 
-    /// For each owner, the last of these blocks in which it has chosen the fee recipient that is wanted.
-    async fn last_choices(&self, chain: &Chain, blocks: RangeInclusive<u64>) -> Result<Vec<u64>, ReadError> {
+    /// For each owner, the last of `blocks` in which it set the wanted fee recipient.
+    async fn last_recipient_changes(
+        &self,
+        chain: &Chain,
+        blocks: RangeInclusive<u64>,
+    ) -> Result<Vec<u64>, ReadError> {
         let topics = vec![contracts_abi::topic("FeeRecipientAddressUpdated").into_iter().collect()];
         let (query, (mut first, last)) =
             (Query { contract: self.checkpoint.contract, topics }, blocks.into_inner());
@@ -289,8 +299,8 @@ impl Collector {
     }
 }
 
-/// Counts a block that cannot be had.
-const fn has_missed_enough(misses: &mut u32) -> bool {
+/// Counts a miss; true at the limit.
+const fn count_miss(misses: &mut u32) -> bool {
     *misses = misses.saturating_add(1);
     *misses >= MISSES
 }

@@ -1,4 +1,4 @@
-//! What ends the registry: only what an operator must decide, or a database that cannot be opened.
+//! Fatal registry errors: those an operator must resolve, or a database that cannot be opened.
 
 use store::{Generation, StoreError};
 use types::Address;
@@ -11,7 +11,7 @@ pub enum RegistryError {
     /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A row passed its checksum and is not laid out as the schema says.
+    /// A row passed its checksum but does not match the schema's layout.
     #[error(
         "malformed row in the registry database (table `{table}`): move the directory `registry` away and start again; it is rebuilt \
          from the chain"
@@ -20,7 +20,7 @@ pub enum RegistryError {
         /// The table.
         table: &'static str,
     },
-    /// The data folder belongs to another network, chain or contract.
+    /// The data directory is for another network, chain or contract.
     #[error(
         "registry mismatch: this data directory has {what} {found}, but the configuration says {expected}: correct the \
          configuration, or use another data directory"
@@ -28,23 +28,23 @@ pub enum RegistryError {
     OtherRegistry {
         /// What differs.
         what: &'static str,
-        /// In the data folder.
+        /// The stored value.
         found: String,
         /// In the configuration.
         expected: String,
     },
-    /// The data folder belongs to another operator.
+    /// The data directory is another operator's.
     #[error(
         "this data directory belongs to another operator key: use the key it was created with, or another data directory (never run two \
          instances of one operator)"
     )]
     OtherOperator,
-    /// A share that this operator opened before does not open any more.
+    /// A share that this operator decrypted before no longer decrypts.
     #[error(
         "cannot decrypt a share that decrypted before: the private key does not match the public key; check the operator key file"
     )]
     OperatorKey,
-    /// The signing history is another file than the one the shares were armed in.
+    /// The slashing protection database was lost or replaced after arming shares.
     #[error(
         "the slashing protection database is missing or was replaced after the shares were activated. \
          Replace only `history.redb` with its newest copy. Only if there is none, and no other instance of this operator is \
@@ -52,19 +52,19 @@ pub enum RegistryError {
          every share is then reactivated at the current epoch"
     )]
     HistoryMissing,
-    /// The signing history went back.
+    /// The signing history is old.
     #[error(
         "the slashing protection database is an outdated copy (revision {found}, but the shares were activated at revision {expected}): replace \
          `history.redb` with a newer copy. Only if there is none, and no other instance of this operator is running, move the directory \
          `registry` away: every share is then reactivated at the current epoch"
     )]
     HistoryOlder {
-        /// Its last commit.
+        /// Its generation.
         found: u64,
-        /// The commit that the registry knows of.
+        /// The generation the registry expects.
         expected: u64,
     },
-    /// Shares could not be armed at the start.
+    /// Shares could not be armed at startup.
     #[error("shares could not be activated: {0}")]
     Arm(ArmFailed),
     /// The execution client serves another chain.
@@ -73,25 +73,25 @@ pub enum RegistryError {
          the network"
     )]
     OtherChain {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
         /// Its chain id.
         found: u64,
         /// The network's chain id.
         expected: u64,
     },
-    /// There is no contract where it should be.
+    /// No contract at the configured address.
     #[error(
         "no contract at {contract} on execution client {url}: check `contract` in the network file, and that the client is on the \
          right chain"
     )]
     NoContract {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
         /// The address.
         contract: Address,
     },
-    /// No URL that can be used.
+    /// The URLs are unusable.
     #[error("`execution.urls`: {0}")]
     Urls(&'static str),
     /// A worker thread died.

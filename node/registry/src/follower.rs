@@ -1,7 +1,7 @@
-//! Follows the chain: history first, then each new block; supervises the connection, for ever.
+//! Follows the chain: history first, then each new block; always reconnects as needed.
 //!
-//! One loop serves both: look at the head, read what lies between cursor and target, apply, publish when the target is reached, wait
-//! for a new head or the next poll.
+//! One loop serves both: get the head, read the blocks between cursor and target, apply them, publish once
+//! the target is reached, wait for a new head or the next poll.
 
 mod audit;
 mod branches;
@@ -34,14 +34,14 @@ use execution::reading::WINDOW;
 use execution::{CallError, Client, Header, Heads};
 use tokio::sync::{broadcast, watch};
 
-use self::branches::Second;
+use self::branches::ResyncState;
 use self::checkpoints::Checkpoints;
-use self::choice::Choice;
+use self::choice::ChosenClient;
 use self::pace::Pace;
 use self::tip::TipReader;
 use crate::error::RegistryError;
 use crate::follower::handle::Timing;
-use crate::follower::second_reading::SecondReading;
+use crate::follower::second_reading::Resync;
 use crate::follower::status::{Completeness, Problem, RegistryStatus};
 use crate::keeper::counts::Counter;
 use crate::keeper::fetch;
@@ -50,8 +50,8 @@ use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
 use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::storage::activity::Activity;
 
-/// A result whose error is a [`Trouble`], unless another is named.
-type Result<T, E = Trouble> = std::result::Result<T, E>;
+/// A result whose error is a [`FollowError`], unless another is named.
+type Result<T, E = FollowError> = std::result::Result<T, E>;
 
 /// The channels that the follower publishes to.
 pub(crate) struct Senders {
@@ -64,18 +64,18 @@ pub(crate) struct Senders {
 }
 
 /// Why following stopped, and what to do about it.
-enum Trouble {
-    /// End: an operator must decide.
+enum FollowError {
+    /// Needs operator action.
     Fatal(RegistryError),
-    /// Connect again.
+    /// Client failed.
     Client(Problem),
-    /// Connect again, to see whether another client serves better: nothing is wrong.
-    Elsewhere,
-    /// Our own database or vault.
+    /// Nothing failed, but reconnect to see if another client is better.
+    SwitchClient,
+    /// The database or vault.
     Internal(KeeperError),
 }
 
-impl From<KeeperError> for Trouble {
+impl From<KeeperError> for FollowError {
     fn from(error: KeeperError) -> Self {
         Self::Internal(error)
     }
@@ -90,39 +90,39 @@ pub struct Follower {
     senders: Senders,
     pub(crate) counter: Counter,
     backoff: Backoff,
-    /// A client passed every check once; from then on a client that does not is passed over.
+    /// A client has passed every check; from then on, unfit clients are skipped, not fatal.
     has_connected: bool,
-    /// The history was read to its end in this process.
+    /// Whether this process has synced up to the head.
     live: bool,
-    /// The part of a slot in which crowded blocks wait.
+    /// How long into a slot event-heavy blocks wait.
     busy: Duration,
     /// The state changed since the last set was published.
     unpublished: bool,
-    /// Clients in whose chain none of our blocks was found, since the first of them.
+    /// Clients whose chain has none of our recent blocks.
     diverged: BTreeSet<String>,
     lost_since: Option<Instant>,
-    second: Second,
+    second: ResyncState,
     pace: Pace,
     skipped: u64,
-    ahead: Option<Ahead>,
-    /// A head, the cursor that was found in its chain, and the cursor's time: while both stand, the client is not asked again.
+    ahead: Option<Prefetched>,
+    /// Cached check that the cursor is in a head's chain: the head, the cursor, and the cursor's timestamp.
     confirmed: Option<(BlockRef, BlockRef, u64)>,
     finality_asked_at: Option<BlockRef>,
-    /// The log has said that finality is not known.
+    /// Missing finality was already logged.
     lacks_finality: bool,
     tip: TipReader,
     checkpoints: Checkpoints,
 }
 
-/// What was read of the client in use, and verified, while the blocks before it were written.
-struct Ahead {
+/// The next block range, prefetched and verified while the previous range is written.
+struct Prefetched {
     /// The block before it.
     after: BlockRef,
-    found: Result<Option<Verified>, ReadError>,
+    found: Result<Option<VerifiedRange>, ReadError>,
 }
 
-/// Blocks whose signatures are verified.
-struct Verified {
+/// A range with verified signatures.
+struct VerifiedRange {
     range: Range,
     nonces: OwnerNonces,
 }
@@ -149,7 +149,7 @@ impl Follower {
             unpublished: false,
             diverged: BTreeSet::new(),
             lost_since: None,
-            second: Second::None,
+            second: ResyncState::None,
             pace: Pace::fixed(Some(u32::MAX)),
             skipped: 0,
             ahead: None,
@@ -161,23 +161,23 @@ impl Follower {
         }
     }
 
-    /// Changes over to other execution clients, between two commits, whenever `urls` changes.
+    /// Switches to new execution clients, between two commits, whenever `urls` changes.
     #[must_use]
     pub fn with_changing_urls(mut self, urls: watch::Receiver<Vec<url::Url>>) -> Self {
         self.clients.changes = Some(urls);
         self
     }
 
-    /// Makes every commit fail until the database is opened anew.
+    /// Makes every commit fail until the database is reopened.
     #[cfg(test)]
     pub(crate) fn break_disk(&mut self) {
         self.keeper.as_mut().unwrap().break_disk();
     }
 
-    /// Follows the chain until an operator must decide.
+    /// Follows the chain until a fatal error.
     ///
     /// # Errors
-    /// What must be decided. Trouble outside never ends this.
+    /// An operator must act. External failures are always retried.
     pub async fn run(mut self) -> Result<(), RegistryError> {
         loop {
             if self.clients.update() {
@@ -187,7 +187,7 @@ impl Follower {
                 Ok(choice) => {
                     let trouble = self.follow(&choice).await;
                     self.tip.leave_client();
-                    if matches!(trouble, Trouble::Client(_)) {
+                    if matches!(trouble, FollowError::Client(_)) {
                         self.clients.failed(&choice.client.name);
                     }
                     trouble
@@ -195,27 +195,27 @@ impl Follower {
                 Err(trouble) => trouble,
             };
             match trouble {
-                Trouble::Fatal(error) => return Err(error),
-                Trouble::Elsewhere => continue,
-                Trouble::Client(problem) => {
-                    // The status first: who reads the log and then looks must find what it says.
+                FollowError::Fatal(error) => return Err(error),
+                FollowError::SwitchClient => continue,
+                FollowError::Client(problem) => {
+                    // Update the status first, so it already agrees with the log line.
                     self.report(problem.clone());
                     tracing::warn!(%problem, "registry sync interrupted: cannot use the execution client");
                 }
-                Trouble::Internal(error) => self.recover(error).await?,
+                FollowError::Internal(error) => self.recover(error).await?,
             }
             tokio::time::sleep(self.backoff.failed()).await;
         }
     }
 
-    async fn follow(&mut self, choice: &Choice) -> Trouble {
+    async fn follow(&mut self, choice: &ChosenClient) -> FollowError {
         let client = &choice.client;
         let name = client.name.to_string();
         tracing::info!(client = %name, "following the registry");
         self.senders.status.send_modify(|status| status.endpoint = Some(name.clone()));
         let mut heads = match client.heads().await {
             Ok(heads) => heads,
-            Err(error) => return Trouble::Client(unreachable(&name, &error)),
+            Err(error) => return FollowError::Client(unreachable_problem(&name, &error)),
         };
         let since = Instant::now();
         (self.ahead, self.confirmed) = (None, None);
@@ -225,40 +225,43 @@ impl Follower {
                 Err(trouble) => return trouble,
             };
             self.read_tip(client);
-            if self.gives_up_tip(client) {
+            if self.should_switch_client(client) {
                 self.clients.failed(&name);
-                return Trouble::Elsewhere;
+                return FollowError::SwitchClient;
             }
             if choice.is_second_best && since.elapsed() > self.timing.leave_after {
                 self.clients.forgive();
-                return Trouble::Elsewhere;
+                return FollowError::SwitchClient;
             }
-            // It answers and has no new blocks: another client may have some. On a chain with few blocks this is usual.
+            // The client responds but has no new blocks, which another may have. Usual on a chain with few
+            // blocks.
             if stands_still && !choice.is_second_best && self.clients.count() > 1 {
                 tracing::info!(client = %name, "no new block for several slots: trying the other execution clients");
-                return Trouble::Elsewhere;
+                return FollowError::SwitchClient;
             }
             if self.wait(client, &mut heads).await.is_none() {
-                // It ends with the connection, and also when nobody listened for long, as while the history is read.
+                // The subscription ends with the connection, or if left unread for long, as during the
+                // initial sync.
                 tokio::time::sleep(self.timing.poll).await;
                 heads = match client.heads().await {
                     Ok(heads) => heads,
-                    Err(error) => return Trouble::Client(unreachable(&name, &error)),
+                    Err(error) => return FollowError::Client(unreachable_problem(&name, &error)),
                 };
             }
         }
     }
 
-    /// This client has our blocks and did its work.
-    fn found(&mut self, client: &Client) {
+    /// Records that `client` served our chain.
+    fn record_success(&mut self, client: &Client) {
         self.clients.worked(&client.name);
         self.diverged.clear();
         self.lost_since = None;
     }
 
-    /// Waits for a new head or the next poll, and publishes the tip when it is read; `None` when the subscription has ended.
+    /// Waits for a new head or the next poll, and publishes the tip when it is read; `None` when the
+    /// subscription has ended.
     async fn wait(&mut self, client: &Client, heads: &mut Option<Heads>) -> Option<()> {
-        // A second reading may end before the next block comes, and a reading of the tip may fail.
+        // Poll often: a resync may finish before the next block, and a tip read may fail.
         let is_read = self.keeper.as_ref().is_some_and(Keeper::is_proven) || self.is_audit_withheld();
         let is_settled = is_read && !self.tip.is_behind();
         let pause =
@@ -281,35 +284,35 @@ impl Follower {
         }
     }
 
-    /// Reads and applies everything up to the target; tells whether the client stands still there.
+    /// Reads and applies all blocks up to the target; returns whether the client has stalled.
     async fn advance(&mut self, client: &Client) -> Result<bool> {
         loop {
             if self.clients.are_outdated() {
-                return Err(Trouble::Elsewhere);
+                return Err(FollowError::SwitchClient);
             }
             self.begin_with_checkpoint(client).await?;
-            let head = client.head().await.map_err(|error| lost(client, &error))?;
+            let head = client.head().await.map_err(|error| connection_error(client, &error))?;
             self.senders.status.send_modify(|status| status.head_block = Some(head.number()));
             if let Some(cursor) = self.cursor().filter(|cursor| cursor.number > head.number()) {
                 if self.is_from_snapshot() {
-                    // Nobody has seen the block of the snapshot: it may be one that never comes.
-                    self.start_over(client).await?;
+                    // The snapshot's block is unverified, and may never appear on chain.
+                    self.handle_deep_reorg(client).await?;
                     continue;
                 }
                 if self.is_on_a_shorter_branch(client, &head).await? {
                     self.reorganise(client).await?;
                     continue;
                 }
-                return self.behind(client, head.number(), cursor.number);
+                return self.handle_lagging_client(client, head.number(), cursor.number);
             }
             let Some(target) = head.number().checked_sub(self.setup.rules.follow_distance) else {
-                return self.arrived(client, &head, head.timestamp()).await;
+                return self.publish_at_target(client, &head, head.timestamp()).await;
             };
             let next = match self.cursor() {
                 None => self.setup.rules.deploy_block,
                 Some(cursor) if cursor.number >= target => {
-                    if let Some(time) = self.time_of(client, cursor, &head).await? {
-                        return self.arrived(client, &head, time).await;
+                    if let Some(time) = self.cursor_time(client, cursor, &head).await? {
+                        return self.publish_at_target(client, &head, time).await;
                     }
                     self.reorganise(client).await?;
                     continue;
@@ -317,35 +320,36 @@ impl Follower {
                 Some(cursor) => cursor.number.saturating_add(1),
             };
             if next > target {
-                return self.arrived(client, &head, head.timestamp()).await;
+                return self.publish_at_target(client, &head, head.timestamp()).await;
             }
             self.step(client, next, target, &head).await?;
         }
     }
 
-    /// The client's head is below what was read: another one may be further, a lone one is waited for.
-    fn behind(&self, client: &Client, head: u64, read: u64) -> Result<bool> {
+    /// Handles a client whose head is below the cursor: tries another client, or waits if alone.
+    fn handle_lagging_client(&self, client: &Client, head: u64, read: u64) -> Result<bool> {
         let problem = Problem::ClientBehind { url: client.name.to_string(), head, read };
         if self.clients.count() > 1 {
-            return Err(Trouble::Client(problem));
+            return Err(FollowError::Client(problem));
         }
         self.report(problem);
         Ok(false)
     }
 
-    /// Applies the next range. Meanwhile the one after it is read and verified: on a long history neither network nor disk keep the processors waiting.
+    /// Applies the next block range while prefetching and verifying the one after, so that CPUs do not wait
+    /// for network or disk in a long sync.
     async fn step(&mut self, client: &Client, from: u64, target: u64, head: &Header) -> Result<()> {
         if !self.live && from.saturating_add(WINDOW) <= target {
             self.report(Problem::Syncing);
         }
         let (contract, threads, cursor) = (self.setup.rules.contract, self.setup.threads, self.cursor());
-        let nonces = self.keeper.as_ref().ok_or(Trouble::Fatal(RegistryError::Worker))?.next_nonces();
-        let unproven = self.read_unproven(target);
+        let nonces = self.keeper.as_ref().ok_or(FollowError::Fatal(RegistryError::Worker))?.next_nonces();
+        let unproven = self.last_deferred_block(target);
         let is_at_head = self.live && target.saturating_sub(from) < crowded::BEHIND;
         let busy = if is_at_head { self.busy } else { Duration::ZERO };
         let read = async |after: Option<BlockRef>, from: u64, nonces: NextNonces| {
             let range = fetch::range(client, contract, after, from..=target, unproven, head).await?;
-            crowded::give_way(&range, head, busy).await;
+            crowded::delay_if_crowded(&range, head, busy).await;
             Ok(verify(range, nonces, threads).await)
         };
         let found = match self.ahead.take().filter(|ahead| Some(ahead.after) == cursor) {
@@ -353,7 +357,7 @@ impl Follower {
             None => read(cursor, from, nonces.clone()).await,
         };
         match found {
-            Ok(Some(Verified { range, nonces: verified })) => {
+            Ok(Some(VerifiedRange { range, nonces: verified })) => {
                 self.backoff.reset();
                 let after = range.end;
                 let next = after.number.saturating_add(1);
@@ -361,24 +365,24 @@ impl Follower {
                 let ahead = async {
                     let found =
                         if next > target { return None } else { read(Some(after), next, nonces).await };
-                    Some(Ahead { after, found })
+                    Some(Prefetched { after, found })
                 };
                 let (applied, ahead) = tokio::join!(self.apply(client, range, verified), ahead);
                 self.ahead = ahead;
                 applied
             }
-            Ok(None) => Err(Trouble::Fatal(RegistryError::Worker)),
+            Ok(None) => Err(FollowError::Fatal(RegistryError::Worker)),
             Err(ReadError::Reorganised) => self.reorganise(client).await,
             Err(ReadError::Pruned(_)) if self.checkpoints.has_source() => {
                 self.take_checkpoint(client, cursor.map(|cursor| cursor.number)).await
             }
-            Err(error) => Err(read_trouble(client, &error)),
+            Err(error) => Err(read_error(client, &error)),
         }
     }
 
-    /// On a first start with a long history, the last block that is proven later: duties do not wait for that.
-    fn read_unproven(&self, target: u64) -> Option<u64> {
-        // After a checkpoint no second reading may ever come.
+    /// In a long initial sync, the last block whose verification is deferred, so that duties start sooner.
+    fn last_deferred_block(&self, target: u64) -> Option<u64> {
+        // After a checkpoint, a resync may never happen.
         let is_first = self
             .keeper
             .as_ref()
@@ -389,13 +393,13 @@ impl Follower {
     async fn apply(&mut self, client: &Client, range: Range, nonces: OwnerNonces) -> Result<()> {
         self.count_holes(u64::try_from(range.holes).unwrap_or(u64::MAX));
         let report = self.with_keeper(move |keeper| keeper.apply_verified(&range, &nonces)).await?;
-        self.note(&report);
-        self.found(client);
+        self.record_report(&report);
+        self.record_success(client);
         for exit in report.exits {
             // Nobody may be listening.
             let _unheard = self.senders.exits.send(exit);
         }
-        // What happened while the node was away, the other operators have registered without it.
+        // Skip changes made while offline: other operators have registered those without us.
         for change in report.recipients.into_iter().filter(|_| self.live) {
             let _unheard = self.senders.recipients.send(change);
         }
@@ -408,7 +412,7 @@ impl Follower {
         }
     }
 
-    fn note(&mut self, report: &Report) {
+    fn record_report(&mut self, report: &Report) {
         self.unpublished |= report.changed;
         self.counter.events(&report.tally);
         self.skipped = self.skipped.saturating_add(report.skipped);
@@ -423,15 +427,16 @@ impl Follower {
             .send_if_modified(|known| std::mem::replace(&mut known.doubts_registration, doubts) != doubts);
         self.senders.status.send_modify(|status| {
             status.skipped = skipped;
-            // At the head, block and digest change together when the target is reached.
+            // Once synced, block and digest change together, on reaching the target.
             if !live {
                 (status.block, status.digest) = (cursor, None);
             }
         });
     }
 
-    /// When the block at the cursor was made, in Unix seconds; `None` if it is not in the chain of this head any more.
-    async fn time_of(&mut self, client: &Client, cursor: BlockRef, head: &Header) -> Result<Option<u64>> {
+    /// Returns the cursor block's time in Unix seconds; `None` if that block is no longer in the chain of
+    /// `head`.
+    async fn cursor_time(&mut self, client: &Client, cursor: BlockRef, head: &Header) -> Result<Option<u64>> {
         if let Some((known_head, known_cursor, time)) = self.confirmed
             && (known_head.hash, known_cursor) == (head.hash, cursor)
         {
@@ -439,27 +444,28 @@ impl Follower {
         }
         let header = match cursor.number == head.number() {
             true => Some(head.clone()),
-            false => client.header(cursor.number).await.map_err(|error| lost(client, &error))?,
+            false => client.header(cursor.number).await.map_err(|error| connection_error(client, &error))?,
         };
         let time = header.filter(|header| header.hash == cursor.hash).map(|header| header.timestamp());
         self.confirmed = time.map(|time| (head.block(), cursor, time));
         Ok(time)
     }
 
-    /// The target is reached: publish. `time` is that of the block at the cursor. Tells whether the client stands still.
-    async fn arrived(&mut self, client: &Client, head: &Header, time: u64) -> Result<bool> {
-        self.found(client);
-        // What becomes of the proof, the state in use is published first: it would grow too old to sign by.
+    /// Publishes the state on reaching the target. `time` is the cursor's. Returns whether the client has
+    /// stalled.
+    async fn publish_at_target(&mut self, client: &Client, head: &Header, time: u64) -> Result<bool> {
+        self.record_success(client);
+        // Publish the state even if verification fails, or it would become too old to sign with.
         let proven = self.prove(client, head).await;
         self.follow_tuples(time).await?;
         let proven = proven.and(self.seek_proofs(client, time).await);
         let publish = self.unpublished || !self.live;
-        let left_over = (!self.live && !self.needs_second_reading()).then(|| self.setup.folder.clone());
+        let left_over = (!self.live && !self.needs_resync()).then(|| self.setup.dir.clone());
         let (set, moves, block, digest) = self
             .with_keeper(move |keeper| {
-                keeper.arrive()?;
-                if let Some(folder) = left_over {
-                    SecondReading::discard(&folder);
+                keeper.finish_sync()?;
+                if let Some(dir) = left_over {
+                    Resync::discard(&dir);
                 }
                 let set = publish.then(|| Arc::new(keeper.set()));
                 let moves = publish.then(|| Arc::new(keeper.activity().moves()));
@@ -467,7 +473,7 @@ impl Follower {
             })
             .await?;
         self.publish_activity();
-        // Before the set: whoever finds a validator there must find its move.
+        // Publish before the set, so no validator appears without its move.
         if let Some(moves) = moves {
             self.senders
                 .status
@@ -499,7 +505,7 @@ impl Follower {
     async fn follow_tuples(&mut self, time: u64) -> Result<()> {
         if self.keeper.as_ref().is_some_and(Keeper::has_unread_tuples) {
             let report = self.with_keeper(move |keeper| keeper.follow_tuples(time)).await?;
-            self.note(&report);
+            self.record_report(&report);
         }
         Ok(())
     }
@@ -518,7 +524,7 @@ impl Follower {
         });
     }
 
-    /// Our own database or vault failed: a failed database is opened anew, the rest is tried again.
+    /// Handles a database or vault failure: reopens a failed database; anything else is retried.
     async fn recover(&mut self, error: KeeperError) -> Result<(), RegistryError> {
         self.report(Problem::Internal { reason: error.to_string() });
         tracing::error!(%error, "registry sync failed: cannot apply contract events");
@@ -533,7 +539,7 @@ impl Follower {
             let opened = tokio::task::spawn_blocking(move || Keeper::reopen(&setup, armed)).await;
             match opened.map_err(|_| RegistryError::Worker)? {
                 Ok(mut keeper) => {
-                    // Whoever serves checkpoints holds this one.
+                    // The checkpoint server shares this archive.
                     keeper.archive = archive.unwrap_or(keeper.archive);
                     self.keeper = Some(keeper);
                     self.publish_basis();
@@ -549,22 +555,22 @@ impl Follower {
         }
     }
 
-    /// Runs blocking work of the keeper on a thread of its own.
+    /// Runs `work` on the keeper in a blocking thread.
     async fn with_keeper<R: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Keeper) -> Result<R, KeeperError> + Send + 'static,
     ) -> Result<R> {
-        let mut keeper = self.keeper.take().ok_or(Trouble::Fatal(RegistryError::Worker))?;
+        let mut keeper = self.keeper.take().ok_or(FollowError::Fatal(RegistryError::Worker))?;
         let done = tokio::task::spawn_blocking(move || {
             let answer = work(&mut keeper);
             (keeper, answer)
         });
-        let (keeper, answer) = done.await.map_err(|_| Trouble::Fatal(RegistryError::Worker))?;
+        let (keeper, answer) = done.await.map_err(|_| FollowError::Fatal(RegistryError::Worker))?;
         self.keeper = Some(keeper);
         Ok(answer?)
     }
 
-    /// Whether the state is that of a snapshot still.
+    /// Whether the state is still a snapshot's.
     fn is_from_snapshot(&self) -> bool {
         self.keeper.as_ref().is_some_and(Keeper::is_from_snapshot)
     }
@@ -582,40 +588,42 @@ impl Follower {
     }
 }
 
-/// Verifies on threads of its own; `None` when they died.
-async fn verify(range: Range, nonces: NextNonces, threads: usize) -> Option<Verified> {
-    let work = move || Verified { nonces: OwnerNonces::verify(nonces, &range, threads), range };
+/// Verifies signatures on threads; `None` on a panic.
+async fn verify(range: Range, nonces: NextNonces, threads: usize) -> Option<VerifiedRange> {
+    let work = move || VerifiedRange { nonces: OwnerNonces::verify(nonces, &range, threads), range };
     tokio::task::spawn_blocking(work).await.ok()
 }
 
-/// The problem with a client whose newest block is older than this.
+/// Reports a problem if the client's head is older than `limit`.
 fn staleness(client: &Client, head: &Header, limit: Duration) -> Option<Problem> {
     let age_seconds = unix_seconds().saturating_sub(head.timestamp());
     let is_stale = age_seconds > limit.as_secs();
     is_stale.then(|| Problem::HeadStale { url: client.name.to_string(), age_seconds })
 }
 
-fn unreachable(url: &str, error: &CallError) -> Problem {
+fn unreachable_problem(url: &str, error: &CallError) -> Problem {
     Problem::Unreachable { url: url.to_owned(), reason: error.to_string() }
 }
 
-fn lost(client: &Client, error: &CallError) -> Trouble {
-    Trouble::Client(unreachable(&client.name, error))
+fn connection_error(client: &Client, error: &CallError) -> FollowError {
+    FollowError::Client(unreachable_problem(&client.name, error))
 }
 
-/// What it means for this client that it could not be read from.
-fn read_trouble(client: &Client, error: &ReadError) -> Trouble {
+/// Classifies an error in reading from an execution client.
+fn read_error(client: &Client, error: &ReadError) -> FollowError {
     let url = client.name.to_string();
     match error {
         ReadError::Pruned(_) => {
             let reason = format!(
                 "{error}: set `execution.history_urls` or `checkpoint.sources`, or use a client that keeps old receipts (`capstan doctor` lists the flags)"
             );
-            Trouble::Client(Problem::NotUsable { url, reason })
+            FollowError::Client(Problem::NotUsable { url, reason })
         }
-        ReadError::Call(error) if !matches!(error, CallError::Contradiction(_)) => lost(client, error),
+        ReadError::Call(error) if !matches!(error, CallError::Contradiction(_)) => {
+            connection_error(client, error)
+        }
         ReadError::Call(_) | ReadError::Reorganised | ReadError::Inconsistent(_) => {
-            Trouble::Client(Problem::Inconsistent { url, reason: error.to_string() })
+            FollowError::Client(Problem::Inconsistent { url, reason: error.to_string() })
         }
     }
 }

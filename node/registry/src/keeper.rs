@@ -1,18 +1,21 @@
-//! Applies blocks, synchronously: rows and cursor change in one commit, shares are armed before it and disarmed after it.
+//! Applies blocks, synchronously: rows and cursor change in one commit, shares are armed before it and
+//! disarmed after it.
 //!
-//! A range of blocks is applied in this order, so that whatever fails leaves something that can be tried again:
+//! A range of blocks is applied in this order, so that any failure can be retried:
 //!
 //! 1. apply the events to the state in memory, keeping every change;
-//! 2. leave out shares that belong to another validator, arm those that became ours, cancel the exits of validators that were removed, and write down those that were asked for (durable in the
-//!    signing history, idempotent);
+//! 2. leave out shares that belong to another validator, arm those that became ours, cancel the exits of
+//!    removed validators, and store requested exits (durably in the signing history, idempotent);
 //! 3. commit rows, cursor, undo rows and the state of the signing history, as one batch;
-//! 4. disarm the shares that are not ours any more.
+//! 4. disarm the shares that are no longer ours.
 //!
-//! A failure in 2 or 3 takes the changes in memory back, and disarms what was armed for them. A failure in 4 is tried again with the next range: the
-//! published set does not name the validator any more, so nothing asks for its signature.
+//! A failure in 2 or 3 reverts the changes in memory, and disarms the shares armed for them. A failure in 4
+//! is retried with the next range: the published set no longer lists the validator, so nothing requests its
+//! signature.
 //!
-//! When a validator is registered again with other shares, both are armed between 2 and 4. The new one waits like that of any other committee
-//! ([`ShareToArm::since`]), so it signs nothing before the old one is silent.
+//! When a validator is registered again with other shares, both are armed between 2 and 4. The new share
+//! waits like that of any other committee ([`ShareToArm::since`]), so it signs nothing until the old one has
+//! stopped.
 
 pub(crate) mod archiving;
 pub(crate) mod book;
@@ -39,10 +42,10 @@ use store::{Batch, RegistryDb};
 use types::rules::NetworkRules;
 use types::{PublicKeyBytes, Root};
 
-use self::work::Work;
+use self::work::PendingCommit;
 use crate::error::RegistryError;
-use crate::keeper::proofs::{NextNonces, OwnerNonces, Verdicts};
-use crate::state::apply::{Judge, Malformed, Outcome, apply};
+use crate::keeper::proofs::{NextNonces, OwnerNonces, SignatureCache};
+use crate::state::apply::{EventContext, Malformed, Outcome, apply};
 use crate::state::digest::RowsDigest;
 use crate::state::faults;
 use crate::state::ports::{Armer, ShareKey, ShareOpener, SharePlace, ShareToArm};
@@ -50,37 +53,37 @@ use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet, places};
 use crate::state::shares::Shares;
 use crate::state::{Change, State};
 use crate::storage::activity::{Action, Activity, Entry};
-use crate::storage::basis::Taken;
+use crate::storage::basis::CheckpointRecord;
 use crate::storage::binding;
 use crate::storage::db::{self, LogPlace, UndoBlock};
-use crate::storage::firsts::Firsts;
+use crate::storage::firsts::FirstValidators;
 use crate::storage::origin::{self, Milestone, Origin};
 
-pub(crate) use change_over::{Difference, Other};
+pub(crate) use change_over::{Difference, ResyncedState};
 pub(crate) use from_checkpoint::Confirmed;
 pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};
 
 /// A result whose error is a [`KeeperError`], unless another is named.
 type Result<T, E = KeeperError> = std::result::Result<T, E>;
 
-/// Blocks below the cursor that can be taken back; a deeper reorganisation rebuilds the state.
+/// Number of blocks below the cursor that can be undone; a deeper reorg rebuilds the state.
 pub const UNDO_BLOCKS: u64 = 256;
-/// Skipped events that are kept with their reason; the oldest are forgotten first.
+/// How many skipped events are stored with their reason; the oldest go first.
 pub(crate) const SKIPPED_KEPT: usize = 4096;
 
-/// Everything the keeper is built from; it is built anew after its database failed.
+/// Everything needed to build a keeper, or to rebuild it after a database failure.
 #[derive(Clone)]
 pub(crate) struct KeeperSetup {
-    pub folder: PathBuf,
+    pub dir: PathBuf,
     pub rules: Arc<NetworkRules>,
     pub own_text: Arc<[u8]>,
     pub decryptor: Arc<dyn ShareOpener>,
     pub armer: Arc<dyn Armer>,
     /// Threads that verify the signatures of a range.
     pub threads: usize,
-    /// A block whose digest is remembered when a range ends with it.
+    /// A block whose digest is recorded when a range ends with it.
     pub milestone: Option<u64>,
-    /// It reads the whole history beside a registry that rests on a checkpoint.
+    /// Whether this keeper resyncs the whole history to audit a checkpoint.
     pub is_audit: bool,
 }
 
@@ -94,33 +97,33 @@ pub(crate) struct Keeper {
     activity: Activity,
     shares: Shares,
     rows_digest: Option<RowsDigest>,
-    /// The chain is read for the first time: what owners asked for in it is not of the present.
+    /// Whether this is the initial sync, in which owners' requests are outdated.
     first_reading: bool,
-    /// Every block up to the cursor was held against its header.
+    /// All blocks up to the cursor are verified by headers.
     proven: bool,
     /// Our operator was removed once.
     was_removed: bool,
     /// See [`Self::doubts_registration`].
     skipped_own_registration: bool,
-    /// The snapshot that it began from.
+    /// The restored snapshot, if any.
     origin: Option<Origin>,
     milestone: Option<Milestone>,
-    /// The checkpoint that it was last taken from.
-    taken: Option<Taken>,
-    /// Only an audit has them.
-    firsts: Option<Firsts>,
-    /// What checkpoints are written from.
+    /// The last loaded checkpoint, if any.
+    taken: Option<CheckpointRecord>,
+    /// Only set for audits.
+    firsts: Option<FirstValidators>,
+    /// The source of our checkpoints.
     pub(crate) archive: Archive,
-    /// What the state rested on when it was last held against the archive's tuples.
-    tuples_followed: Option<tuples::Footing>,
-    /// Shared with a second reading.
-    pub(crate) verdicts: Arc<Verdicts>,
+    /// The state's checkpoint when it was last compared with the archive's tuples.
+    tuples_followed: Option<tuples::CheckpointVersion>,
+    /// Shared with a resync.
+    pub(crate) verdicts: Arc<SignatureCache>,
 }
 
 impl Keeper {
-    /// Opens the database, checks what it is bound to, and arms the shares it knows.
+    /// Opens the database, checks its network and operator, and arms known shares.
     pub(crate) fn open(setup: &KeeperSetup) -> Result<Self, RegistryError> {
-        let db = RegistryDb::open(&setup.folder)?;
+        let db = RegistryDb::open(&setup.dir)?;
         binding::check(&db, &setup.rules, &setup.own_text)?;
         let cursor = db::load_cursor(&db)?;
         let mut keeper = Self {
@@ -139,21 +142,21 @@ impl Keeper {
             skipped_own_registration: binding::skipped_own_registration(&db)?,
             origin: origin::load_origin(&db)?,
             milestone: origin::load_milestone(&db)?,
-            taken: Taken::load(&db)?,
-            firsts: if setup.is_audit { Firsts::load(&db, cursor.is_some())? } else { None },
-            archive: Archive::open(&setup.folder, &setup.rules),
+            taken: CheckpointRecord::load(&db)?,
+            firsts: if setup.is_audit { FirstValidators::load(&db, cursor.is_some())? } else { None },
+            archive: Archive::open(&setup.dir, &setup.rules),
             tuples_followed: None,
             db,
         };
         if keeper.cursor.is_none() {
             (keeper.first_reading, keeper.proven) = (true, true);
         }
-        keeper.explain_shares();
+        keeper.recompute_share_faults();
         keeper.resume()?;
         Ok(keeper)
     }
 
-    /// Arms everything we have duties for, as it was before this process began.
+    /// Arms all shares that we had duties for before this process began.
     fn resume(&mut self) -> Result<(), RegistryError> {
         let ours = self.places();
         if ours.is_empty() {
@@ -168,13 +171,13 @@ impl Keeper {
         self.shares.resume(shares).map_err(RegistryError::Arm)
     }
 
-    /// Closes the database, and tells which shares the vault still holds.
+    /// Closes the database, and returns the shares that are still armed.
     pub(crate) fn close(self) -> BTreeSet<SharePlace> {
         self.shares.into_armed()
     }
 
-    /// Opens the database anew after it failed. The commit that failed may be on disk all the same, so a share that the vault still holds may not be
-    /// ours any more.
+    /// Reopens the database after a failure. The failed commit may be on disk anyway, so a share that the
+    /// vault still holds may no longer be ours.
     pub(crate) fn reopen(setup: &KeeperSetup, armed: BTreeSet<SharePlace>) -> Result<Self, RegistryError> {
         let mut keeper = Self::open(setup)?;
         keeper.shares.take_over(armed);
@@ -191,29 +194,30 @@ impl Keeper {
         self.cursor
     }
 
-    /// Whether every block up to the cursor was held against its header: a registry of an older version was not, nor was one that has just begun on a long
-    /// history.
+    /// Whether all blocks up to the cursor were verified against their headers. Not so for a registry of an
+    /// older version, or just after a long initial sync.
     pub(crate) const fn is_proven(&self) -> bool {
         self.proven
     }
 
-    /// Whether a registration that names our operator was skipped for its nonce or an unknown operator, while the history rests on a
-    /// client's log index. One log that the index lacks can do that to all later registrations.
+    /// Whether a registration that names our operator was skipped for its nonce or an unknown operator, while
+    /// the history relies on a client's log index. One missing log can cause that for all later
+    /// registrations.
     pub(crate) fn doubts_registration(&self) -> bool {
         self.skipped_own_registration && !self.proven && !self.is_from_checkpoint()
     }
 
-    /// Whether the chain is read for the first time: there were no duties yet.
+    /// Whether this is the initial sync, before any duties.
     pub(crate) const fn is_first_reading(&self) -> bool {
         self.first_reading
     }
 
-    /// The snapshot that it began from, if it did.
+    /// The snapshot restored from, if any.
     pub(crate) const fn origin(&self) -> Option<Origin> {
         self.origin
     }
 
-    /// Whether the state is that of a snapshot whose history is not read yet.
+    /// Whether the state comes from a snapshot that is not yet verified.
     pub(crate) fn is_from_snapshot(&self) -> bool {
         self.origin.is_some_and(|origin| origin.is_in_use()) && !self.is_from_checkpoint()
     }
@@ -223,7 +227,7 @@ impl Keeper {
         self.shares.ours()
     }
 
-    /// Shares that are ours no more, and could not be disarmed yet.
+    /// Shares that are no longer ours, but failed to be disarmed.
     pub(crate) fn not_disarmed(&self) -> impl Iterator<Item = &SharePlace> {
         self.shares.stale()
     }
@@ -237,17 +241,17 @@ impl Keeper {
     pub(crate) fn set(&self) -> ValidatorSet {
         let block = self.cursor.unwrap_or(BlockRef { number: 0, hash: Root::ZERO });
         let mut set = ValidatorSet::of(&self.state, block, &self.setup.own_text);
-        // Shares without an operator of ours are left of a removal that nobody has noted.
+        // Shares without our operator are left over from an unrecorded removal.
         set.was_removed = set.own_operator.is_none() && (self.was_removed || !self.state.shares.is_empty());
         set.unconfirmed = self.taken.as_ref().map(|taken| taken.odd.clone()).unwrap_or_default();
         self.hold_back(&mut set);
         set
     }
 
-    fn explain_shares(&mut self) {
+    fn recompute_share_faults(&mut self) {
         let own = self.state.operator_with(&self.setup.own_text);
         let must_combine = self.is_from_checkpoint();
-        faults::explain(&mut self.state, own, &*self.setup.decryptor, must_combine);
+        faults::recompute(&mut self.state, own, &*self.setup.decryptor, must_combine);
     }
 
     /// The digest at the cursor.
@@ -257,7 +261,7 @@ impl Keeper {
         Some(rows.at(cursor.number))
     }
 
-    /// Blocks that can be taken back to, newest first.
+    /// The possible rollback targets, newest first.
     pub(crate) fn known_blocks(&self) -> Vec<BlockRef> {
         self.undo.iter().rev().map(|(number, hash)| BlockRef { number: *number, hash: *hash }).collect()
     }
@@ -279,28 +283,34 @@ impl Keeper {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
         let may_lack_events = !range.is_proven || self.is_from_snapshot();
-        let mut work = Work { may_lack_events, ..Work::default() };
-        self.explain_shares();
+        let mut work = PendingCommit { may_lack_events, ..PendingCommit::default() };
+        self.recompute_share_faults();
         let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, nonces, &mut work));
         let was_proven = self.proven;
         self.proven &= range.is_proven;
         let answer = applied.and_then(|()| self.commit(&mut work, range.end));
         if let Err(error) = answer {
             self.proven = was_proven;
-            self.take_back(work.changes);
+            self.revert_changes(work.changes);
             return Err(error);
         }
         Ok(work.report)
     }
 
-    fn apply_block(&mut self, block: &EventBlock, nonces: &OwnerNonces, work: &mut Work) -> Result<()> {
+    fn apply_block(
+        &mut self,
+        block: &EventBlock,
+        nonces: &OwnerNonces,
+        work: &mut PendingCommit,
+    ) -> Result<()> {
         let (first, number, mut position) = (work.changes.len(), block.block.number, 0);
         for at in &block.events {
             let own_text = Arc::clone(&self.setup.own_text);
             let owner_nonce =
                 |key: &_, signature: &_, owner: &_, nonce| nonces.holds(key, signature, owner, nonce);
             let own_text = (!self.is_from_snapshot()).then_some(&*own_text);
-            let judge = Judge { own_text, decryptor: &*self.setup.decryptor, owner_nonce: &owner_nonce };
+            let judge =
+                EventContext { own_text, decryptor: &*self.setup.decryptor, owner_nonce: &owner_nonce };
             let applied = at.event.as_ref().map(|event| apply(&self.state, event, &judge));
             let outcome =
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
@@ -311,23 +321,23 @@ impl Keeper {
                 }
                 self.notice_rival(event, outcome, block, work);
                 self.notice_recipient(event, work);
-                work.notice(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
+                work.record_changes(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
                 work.notice_removal(&done.changes, &self.setup.own_text);
-                done.changes.iter().for_each(|change| self.state.absorb(change));
+                done.changes.iter().for_each(|change| self.state.apply_change(change));
                 work.changes.extend(done.changes);
             }
-            self.note(outcome, block, at, work);
+            self.record_outcome(outcome, block, at, work);
         }
         let rows = db::undo_rows(work.changes.get(first..).unwrap_or_default());
         work.undo.insert(block.block.number, UndoBlock { hash: block.block.hash, rows });
         Ok(())
     }
 
-    fn note(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut Work) {
+    fn record_outcome(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut PendingCommit) {
         let count = work.report.tally.entry((at.topic, matches!(outcome, Outcome::Skipped(_)))).or_default();
         *count = count.saturating_add(1);
         let action = at.event.as_ref().and_then(|event| {
-            Action::of(event, outcome).or_else(|| tuples::unannounced(event, outcome, block))
+            Action::of(event, outcome).or_else(|| tuples::unannounced_action(event, outcome, block))
         });
         if let Some(action) = action {
             let entry = Entry { block_hash: block.block.hash, time: block.timestamp, action };
@@ -360,7 +370,7 @@ impl Keeper {
         }
     }
 
-    /// Names the validator that is registered with a share which we cannot use.
+    /// Logs a validator that was registered with a share which we cannot use.
     fn log_unusable_share(&self, at: &EventAt) {
         let Some(RegistryEvent::ValidatorAdded { public_key, .. }) = &at.event else { return };
         let Ok(validator) = PublicKeyBytes::try_from(public_key.as_slice()) else { return };
@@ -371,12 +381,12 @@ impl Keeper {
         );
     }
 
-    /// In a chain that is read for the first time, what was asked for is long past; so is a block without a time.
+    /// Whether a block's requests are outdated: during the initial sync, or if the block has no timestamp.
     const fn is_past(&self, block: &EventBlock) -> bool {
         self.first_reading || block.timestamp == 0
     }
 
-    /// What an event says of the fees of validators of ours, unless it is long past.
+    /// The fee recipient change for our validators in an event, unless outdated.
     fn recipient_change(&self, block: &EventBlock, at: &EventAt) -> Option<RecipientChange> {
         let Some(RegistryEvent::FeeRecipientAddressUpdated { owner, .. }) = at.event else { return None };
         let is_of_owner =
@@ -386,9 +396,9 @@ impl Keeper {
         is_told.then_some(RecipientChange { owner, block: block.block, timestamp: block.timestamp })
     }
 
-    /// Goes back to a block that is kept, taking back what was changed after it.
+    /// Rolls back to `ancestor`, undoing the changes of all later blocks.
     pub(crate) fn roll_back(&mut self, ancestor: BlockRef) -> Result<Report> {
-        let mut work = Work::default();
+        let mut work = PendingCommit::default();
         let later: Vec<u64> =
             self.undo.range(ancestor.number.saturating_add(1)..).map(|(at, _)| *at).collect();
         let gone = self.undo_blocks(&later, &mut work);
@@ -397,30 +407,30 @@ impl Keeper {
             self.commit(&mut work, ancestor)
         });
         if let Err(error) = answer {
-            self.take_back(work.changes);
+            self.revert_changes(work.changes);
             return Err(error);
         }
-        self.explain_shares();
+        self.recompute_share_faults();
         Ok(work.report)
     }
 
-    fn undo_blocks(&mut self, numbers: &[u64], work: &mut Work) -> Result<()> {
+    fn undo_blocks(&mut self, numbers: &[u64], work: &mut PendingCommit) -> Result<()> {
         for number in numbers.iter().rev() {
             let block = db::load_undo(&self.db, *number)?;
             for row in block.rows.iter().rev() {
-                let change = db::undoing(&self.state, row)?;
+                let change = db::undo_change(&self.state, row)?;
                 work.notice_removal(std::slice::from_ref(&change), &self.setup.own_text);
-                self.state.absorb(&change);
+                self.state.apply_change(&change);
                 work.changes.push(change);
             }
         }
-        // Whatever became of our operator in these blocks, it was not removed before them.
+        // If these blocks changed our operator, it was not yet removed before them.
         work.removal = work.removal.map(|_| false);
         Ok(())
     }
 
-    /// The newest block is reached.
-    pub(crate) fn arrive(&mut self) -> Result<()> {
+    /// Ends the initial sync.
+    pub(crate) fn finish_sync(&mut self) -> Result<()> {
         if self.proven {
             self.verdicts.forget();
         }
@@ -433,7 +443,7 @@ impl Keeper {
         Ok(())
     }
 
-    fn take_back(&mut self, changes: Vec<Change>) {
+    fn revert_changes(&mut self, changes: Vec<Change>) {
         changes.into_iter().rev().for_each(|change| self.state.revert(change));
     }
 

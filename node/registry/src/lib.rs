@@ -4,41 +4,46 @@
 //!
 //! ```text
 //! execution clients -> reading: every block's header, its bloom filter, and the logs that belong to it
-//!     -> Follower: blocks in order, reorganisations seen from parent hashes
+//!     -> Follower: blocks in order, reorgs seen from parent hashes
 //!     -> contracts_abi::decode -> apply: one event, a pure function of state and chain data
-//!     -> Keeper: arm our shares, keep what owners ask for, commit rows and cursor as one, undo after a reorganisation
+//!     -> Keeper: arm our shares, store exits, commit rows and cursor as one, undo after a reorg
 //!     -> ValidatorSet: published after the commit
 //! ```
 //!
 //! # Rules
 //!
-//! 1. Every node derives the same operators, validators, owners and nonces from the same log: `apply` follows the published
-//!    order of checks, and what it refuses has a reason ([`Malformed`]) and the same effect as at every other node.
-//! 2. No answer of an execution client is believed to be complete: [`execution::reading`] holds it against the chain, and what is missing is read from the
-//!    block itself, or from another client. A registry that was stored without this proof is read a second time, beside the one in use.
-//! 3. Rows and block cursor change in one commit. A range of blocks that fails in any way leaves no trace of it.
+//! 1. Every node derives the same operators, validators, owners and nonces from the same log: `apply` follows
+//!    the published order of checks, and a rejected event has a reason ([`Malformed`]) and the same effect as
+//!    at every other node.
+//! 2. No response of an execution client is assumed complete: [`execution::reading`] verifies it against the
+//!    chain, and missing logs are read from the block itself, or from another client. A registry stored
+//!    without this proof is resynced beside the live one.
+//! 3. Rows and block cursor change in one commit. A range of blocks that fails in any way leaves no trace.
 //! 4. A share is armed durably before the set that contains its validator is published; see [`Armer`].
-//! 5. An exit that an owner of ours asks for is on disk before the cursor goes past its block, as the event is read once; also those of blocks that were made
-//!    while the node or its execution clients were away. Those of a chain that is read for the first time are left to the other operators.
-//!    A new fee recipient is told of while the chain is followed live only: of an earlier one the other operators have told builders
-//!    without this one. The set has it in any case.
-//! 6. Trouble outside (client down, slow, behind, inconsistent, pruned, on another chain) degrades: the last set stays, the status says
-//!    what is wrong, and it is tried again, elsewhere if there is another client. The follower ends only with what an operator must decide
-//!    ([`RegistryError`]).
+//! 5. An exit request for one of our validators is on disk before the cursor passes its block, since the
+//!    event is read only once; this includes blocks made while the node or its execution clients were
+//!    offline. Requests seen in the initial sync are left to the other operators. A new fee recipient is
+//!    announced only while following the head: the other operators have told builders of earlier ones without
+//!    us. The set has it in any case.
+//! 6. On an external failure (client down, slow, behind, inconsistent, pruned, on another chain) the last set
+//!    stays, the status says what is wrong, and the follower retries, with another client if there is one. It
+//!    ends only on errors that an operator must resolve ([`RegistryError`]).
 //! 7. Two nodes at one block have one digest (`digest`); nothing in it depends on which operator computes it.
-//! 8. The blocks within the follow distance are read only to tell which of our validators leave in them ([`Tip`]).
-//! 9. Where logs cannot be had, a checkpoint that the contract confirms takes their place ([`CheckpointSource`]), until a second reading has audited it.
-//!    Meanwhile our shares in it sign as far as receipts prove them.
+//! 8. The blocks within the follow distance are read only to tell which of our validators leave in them
+//!    ([`Tip`]).
+//! 9. If logs are unavailable, a checkpoint that the contract confirms replaces them ([`CheckpointSource`]),
+//!    until a resync has audited it. Meanwhile our shares in it sign only if receipts prove them.
 //!
 //! # Deviations from the Go node
 //!
-//! * A validator whose share for us does not decrypt is stored like any other and marked; the Go node of that one operator
-//!   does not know the validator, so it would accept a registration that all others refuse. We have no duties for it either
-//!   way, and the digest stays equal.
-//! * A cluster is liquidated or not as the tuple of a migration, deposit, withdrawal or balance report says; the Go node goes by two events alone.
+//! * A validator whose share for us does not decrypt is stored like any other and marked; the Go node of that
+//!   one operator does not know the validator, so it would accept a registration that all others refuse. We
+//!   have no duties for it either way, and the digest stays equal.
+//! * A cluster's liquidation state also follows the tuple of a migration, deposit, withdrawal or balance
+//!   report; the Go node uses only two events.
 //! * An operator that was removed from the registry stops at once; the Go node goes on until its next start.
-//! * Reorganisations within the last [`UNDO_BLOCKS`] blocks are undone; for deeper ones the new branch is read beside the present state, and taken over
-//!   when it is read.
+//! * Reorgs within the last [`UNDO_BLOCKS`] blocks are undone; for deeper ones the new branch is synced
+//!   beside the live state, and then replaces it.
 //! * Contract address and chain id are stored and compared, not the network's name alone.
 
 mod collector;

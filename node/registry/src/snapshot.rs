@@ -1,7 +1,7 @@
-//! The state of the registry at a block, apart from a running node: to compare it and to hand it on.
+//! The registry's state at a block, outside a running node, for comparison and export.
 //!
-//! Operators, validators and owners are in it, which is what the digest covers and what every honest node has alike. Whatever
-//! belongs to one operator alone (encrypted shares, signing history) is not.
+//! It has the operators, validators and owners: the data that the digest covers, equal on every honest node.
+//! Data of a single operator (encrypted shares, signing history) is left out.
 
 mod compare;
 mod copy;
@@ -31,25 +31,25 @@ pub use error::SnapshotError;
 /// A result whose error is a [`SnapshotError`], unless another is named.
 type Result<T, E = SnapshotError> = std::result::Result<T, E>;
 
-/// Which registry a state is of.
+/// Identifies a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryName {
     /// The network's name.
     pub network: String,
-    /// Its chain.
+    /// Chain id.
     pub chain_id: u64,
     /// The contract.
     pub contract: Address,
 }
 
 impl RegistryName {
-    /// That of a network.
+    /// From the rules.
     #[must_use]
     pub fn of(rules: &NetworkRules) -> Self {
         Self { network: rules.name.clone(), chain_id: rules.chain_id, contract: rules.contract }
     }
 
-    /// That of a database; `None` when it is bound to none yet.
+    /// Reads it from a database; `None` if not yet bound.
     fn of_database(db: &RegistryDb) -> Result<Option<Self>, RegistryError> {
         let fact = |name: &[u8]| db.get(RegistryTable::Binding, name);
         let (Some(network), Some(chain), Some(contract)) =
@@ -79,23 +79,23 @@ impl fmt::Display for RegistryName {
 /// The state of the registry at a block.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
-    /// Of which registry.
+    /// Network, contract.
     pub of: RegistryName,
-    /// At the end of this block.
+    /// The last block included.
     pub block: u64,
-    /// The block's hash; `None` for an earlier block of a data folder, which keeps those of blocks with events only.
+    /// The block's hash; `None` for an earlier block without events: a data directory does not keep its hash.
     pub block_hash: Option<Root>,
     state: State,
 }
 
 impl Snapshot {
-    /// Reads the data folder of a node that runs or does not, at the last block it has read, or at one of the 256 before. The folder is
-    /// not touched.
+    /// Reads a data directory, even of a running node, at its last applied block or one of the 256 before.
+    /// The directory is not modified.
     ///
     /// # Errors
     /// [`SnapshotError`]
-    pub fn of_data_folder(folder: &Path, block: Option<u64>) -> Result<Self> {
-        copy::with(folder, |db| Self::of_database(db, block))
+    pub fn of_data_folder(dir: &Path, block: Option<u64>) -> Result<Self> {
+        copy::with(dir, |db| Self::of_database(db, block))
     }
 
     fn of_database(db: &RegistryDb, block: Option<u64>) -> Result<Self> {
@@ -110,8 +110,8 @@ impl Snapshot {
         let known = db::load_undo_index(db)?;
         for (number, _) in known.range(wanted.saturating_add(1)..).rev() {
             for row in db::load_undo(db, *number)?.rows.iter().rev() {
-                let change = db::undoing(&state, row)?;
-                state.absorb(&change);
+                let change = db::undo_change(&state, row)?;
+                state.apply_change(&change);
             }
         }
         let block_hash = if wanted == newest { Some(hash) } else { known.get(&wanted).copied() };
@@ -123,7 +123,7 @@ impl Snapshot {
         Self { of, block, block_hash, state }
     }
 
-    /// What every honest node has at this block.
+    /// State digest, equal on every honest node.
     #[must_use]
     pub fn digest(&self) -> Root {
         RowsDigest::of(&self.state).at(self.block)

@@ -1,7 +1,7 @@
-//! The cluster state in memory, and changes that can be taken back.
+//! The cluster state in memory, and reversible changes to it.
 //!
-//! Maps are shared with the published sets, so publishing is free. A change of a validator takes logarithmic time; the first change of one of
-//! the small maps after publishing copies it (`Arc::make_mut`).
+//! Maps are shared with the published sets, so publishing is free. A change of a validator takes logarithmic
+//! time; the first change of one of the small maps after publishing copies it (`Arc::make_mut`).
 
 pub(crate) mod apply;
 pub(crate) mod digest;
@@ -65,7 +65,7 @@ pub(crate) enum Change {
 }
 
 impl Change {
-    /// The change that takes this one back.
+    /// The change that undoes this one.
     pub(crate) fn inverted(self) -> Self {
         match self {
             Self::Operator(changed) => Self::Operator(changed.inverted()),
@@ -102,7 +102,7 @@ impl State {
         self.clusters.get(id).into_iter().flatten()
     }
 
-    /// What leads from these validators to those of another state.
+    /// The changes that turn these validators into `other`'s.
     pub(crate) fn validator_changes(&self, other: &Self) -> Vec<Changed<PublicKeyBytes, Arc<ValidatorRow>>> {
         let changes = self.validators.changes_to(&other.validators);
         changes
@@ -116,8 +116,7 @@ impl State {
         self.clusters.len()
     }
 
-    /// Enters a change.
-    pub(crate) fn absorb(&mut self, change: &Change) {
+    pub(crate) fn apply_change(&mut self, change: &Change) {
         match change {
             Change::Operator(changed) => {
                 if let Some(row) = self.operators.get(&changed.key) {
@@ -130,7 +129,7 @@ impl State {
             }
             Change::Validator(changed) => {
                 if let Some(row) = self.validators.get(&changed.key) {
-                    leave(&mut self.clusters, cluster_of_row(row), &changed.key);
+                    remove_from_cluster(&mut self.clusters, cluster_of_row(row), &changed.key);
                 }
                 if let Some(row) = &changed.after {
                     self.clusters.entry(cluster_of_row(row)).or_default().insert(changed.key);
@@ -145,14 +144,18 @@ impl State {
         }
     }
 
-    /// Takes a change back.
+    /// Undoes a change.
     pub(crate) fn revert(&mut self, change: Change) {
-        self.absorb(&change.inverted());
+        self.apply_change(&change.inverted());
     }
 }
 
 /// Takes a validator out of its cluster; an empty cluster is forgotten.
-fn leave(clusters: &mut HashMap<Root, BTreeSet<PublicKeyBytes>>, id: Root, key: &PublicKeyBytes) {
+fn remove_from_cluster(
+    clusters: &mut HashMap<Root, BTreeSet<PublicKeyBytes>>,
+    id: Root,
+    key: &PublicKeyBytes,
+) {
     if let Entry::Occupied(mut cluster) = clusters.entry(id) {
         cluster.get_mut().remove(key);
         if cluster.get().is_empty() {
@@ -168,7 +171,7 @@ fn set<K: Ord + Copy, V: Clone>(map: &mut BTreeMap<K, V>, changed: &Changed<K, V
     };
 }
 
-/// What leads from one map to another.
+/// Lists how two maps differ.
 pub(crate) fn changes<K: Ord + Copy, V: Clone + PartialEq>(
     before: &BTreeMap<K, V>,
     after: &BTreeMap<K, V>,

@@ -1,11 +1,12 @@
-//! The application of events without a database or a chain, for the fuzz targets (feature `strangers`). The node does not use it.
+//! Applies events without a database or a chain, for the fuzz targets (feature `strangers`). The node does
+//! not use it.
 
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 
-use crate::state::apply::{Judge, apply};
+use crate::state::apply::{EventContext, apply};
 use crate::state::digest::RowsDigest;
 use crate::state::nobody::Nobody;
 use crate::state::rows::ValidatorRow;
@@ -32,13 +33,13 @@ impl Replay {
         event: &RegistryEvent,
         owner_nonce: &dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
     ) {
-        let judge = Judge { own_text: self.own_text.as_deref(), decryptor: &Nobody, owner_nonce };
+        let judge = EventContext { own_text: self.own_text.as_deref(), decryptor: &Nobody, owner_nonce };
         let changes = apply(&self.state, event, &judge).changes;
-        changes.iter().for_each(|change| self.state.absorb(change));
+        changes.iter().for_each(|change| self.state.apply_change(change));
         self.applied.push(changes);
     }
 
-    /// Takes the last event back.
+    /// Undoes the last event.
     pub fn take_back(&mut self) {
         self.applied.pop().into_iter().flatten().rev().for_each(|change| self.state.revert(change));
     }

@@ -1,5 +1,5 @@
-//! The registry against a real execution client and the real contract code of local networks: two operators with real keys,
-//! registrations by contract call, a reorganisation, a restart.
+//! The registry against a real execution client and the real contract code of local networks: two operators
+//! with real keys, registrations by contract call, a reorganisation, a restart.
 
 #![allow(
     clippy::unwrap_used,
@@ -139,13 +139,13 @@ struct Node {
 }
 
 impl Node {
-    fn start(folder: &Path, chain: &Chain, scheme: &str, key: &Arc<OperatorPrivateKey>) -> Self {
+    fn start(dir: &Path, chain: &Chain, scheme: &str, key: &Arc<OperatorPrivateKey>) -> Self {
         let mut rules = NetworkRules::from_toml(include_str!("../../types/samples/local.toml")).unwrap();
         rules.contract = chain.address;
         let mut timing = Timing::of(&rules);
         timing.backoff_least = Duration::from_millis(50);
         let config = RegistryConfig {
-            folder: folder.to_owned(),
+            folder: dir.to_owned(),
             rules: Arc::new(rules),
             urls: vec![format!("{scheme}://127.0.0.1:{}", chain.anvil.port).parse().unwrap()],
             operator_key_text: key.public_key().to_base64(),
@@ -200,9 +200,9 @@ async fn two_operators_follow_one_contract() {
     cluster.register(&chain, &[50, 51]);
 
     // History: one by WebSocket, one by polling.
-    let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let first = Node::start(folders[0].path(), &chain, "ws", &cluster.keys[0]);
-    let second = Node::start(folders[1].path(), &chain, "http", &cluster.keys[3]);
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let first = Node::start(dirs[0].path(), &chain, "ws", &cluster.keys[0]);
+    let second = Node::start(dirs[1].path(), &chain, "http", &cluster.keys[3]);
     assert_eq!(first.digest_at_head(&chain).await, second.digest_at_head(&chain).await);
     assert_eq!((first.active(), second.active()), (vec![50, 51], vec![50, 51]));
     assert_eq!(first.registry.set().own_operator, Some(OperatorId(1)));
@@ -238,7 +238,7 @@ async fn two_operators_follow_one_contract() {
 
     // A restart, and a node that begins now, see the same.
     first.kill().await;
-    let first = Node::start(folders[0].path(), &chain, "http", &cluster.keys[0]);
+    let first = Node::start(dirs[0].path(), &chain, "http", &cluster.keys[0]);
     let fresh = tempfile::tempdir().unwrap();
     let third = Node::start(fresh.path(), &chain, "ws", &cluster.keys[1]);
     assert_eq!([first.digest_at_head(&chain).await, third.digest_at_head(&chain).await], digests);

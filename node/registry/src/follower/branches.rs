@@ -1,4 +1,4 @@
-//! Reorganisations and unproven history: a rollback to a common ancestor, or a second reading beside the state in use.
+//! Handles reorgs and unverified history: a rollback to a common ancestor, or a resync beside the live state.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -6,47 +6,52 @@ use std::time::{Duration, Instant};
 use execution::{Client, Header};
 use tokio::task::JoinSet;
 
-use super::audit::Task;
-use super::{Follower, Result, Trouble, lost, read_trouble, staleness};
+use super::audit::ResyncTask;
+use super::{FollowError, Follower, Result, connection_error, read_error, staleness};
 use crate::error::RegistryError;
-use crate::follower::second_reading::{SecondError, SecondReading};
+use crate::follower::second_reading::{Resync, ResyncError};
 use crate::follower::status::Problem;
 use crate::keeper::{Difference, Keeper, KeeperSetup, UNDO_BLOCKS};
 use crate::storage::origin::{Finding, Milestone, Origin};
 
-/// A second reading.
-pub(super) enum Second {
+/// Resync progress.
+pub(super) enum ResyncState {
     None,
-    /// On its way. Dropped, it ends.
-    Running(JoinSet<Result<SecondReading, RegistryError>>),
+    /// In progress; aborts on drop.
+    Running(JoinSet<Result<Resync, RegistryError>>),
     /// Everything is read but the last blocks.
-    Done(Box<SecondReading>),
+    Done(Box<Resync>),
 }
 
 impl Follower {
-    /// Whether a client whose newest block is below our last one has left our branch for a shorter one, and is not just behind on ours.
+    /// Whether a client whose head is below our cursor has reorged to a shorter branch, rather than just
+    /// lagging on ours.
     pub(super) async fn is_on_a_shorter_branch(&self, client: &Client, head: &Header) -> Result<bool> {
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
         if let Some(block) = known.into_iter().find(|block| block.number <= head.number()) {
-            let found = client.header(block.number).await.map_err(|error| lost(client, &error))?;
+            let found =
+                client.header(block.number).await.map_err(|error| connection_error(client, &error))?;
             return Ok(found.is_some_and(|found| found.hash != block.hash));
         }
-        // None of the blocks that we remember is as old. In one branch so many blocks take far longer than a head stays healthy.
+        // We remember no block that old. On one branch, a head that far behind would be stale, so a fresh
+        // head means a reorg.
         let gap = self.cursor().map_or(0, |cursor| cursor.number.saturating_sub(head.number()));
         Ok(gap > UNDO_BLOCKS && staleness(client, head, self.timing.stale_after).is_none())
     }
 
-    /// Goes back to the newest block that is still in the chain.
+    /// Rolls back to the newest block still in the chain.
     pub(super) async fn reorganise(&mut self, client: &Client) -> Result<()> {
         self.withdraw_tip();
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
-        let Some(header) = client.newest_of(&known).await.map_err(|error| lost(client, &error))? else {
-            return self.start_over(client).await;
+        let Some(header) =
+            client.newest_of(&known).await.map_err(|error| connection_error(client, &error))?
+        else {
+            return self.handle_deep_reorg(client).await;
         };
         let block = header.block();
         tracing::warn!(to = block.number, "execution chain reorg: rolling back the registry");
         let report = self.with_keeper(move |keeper| keeper.roll_back(block)).await?;
-        self.note(&report);
+        self.record_report(&report);
         // Until the new branch is read, the state is as old as the block both have.
         self.senders.status.send_modify(|status| {
             status.block_time = status.block_time.map(|time| time.min(header.timestamp()));
@@ -54,20 +59,20 @@ impl Follower {
         Ok(())
     }
 
-    /// None of the blocks we know is in this client's chain. It is believed when no other client has them either: a lone one is asked
-    /// twice, and others that do not answer are waited for until the registry is too old to sign by in any case. Then the new branch is read
-    /// beside the present state, which stays until it is read.
-    pub(super) async fn start_over(&mut self, client: &Client) -> Result<()> {
+    /// Handles a client whose chain has none of our known blocks. It is believed once no other client has
+    /// them either: a lone client is asked twice, and unresponsive ones are awaited until the registry is too
+    /// old to sign with anyway. Then the new branch is resynced, while the current state stays in use.
+    pub(super) async fn handle_deep_reorg(&mut self, client: &Client) -> Result<()> {
         self.withdraw_tip();
         let is_known = !self.diverged.insert(client.name.to_string());
         let lost_since = *self.lost_since.get_or_insert_with(Instant::now);
         let are_all = self.diverged.len() >= self.clients.count();
         if !is_known || !(are_all || lost_since.elapsed() > self.timing.stale_after) {
             let reason = "none of the recently synced blocks is in its chain".to_owned();
-            return Err(Trouble::Client(Problem::Inconsistent { url: client.name.to_string(), reason }));
+            return Err(FollowError::Client(Problem::Inconsistent { url: client.name.to_string(), reason }));
         }
         self.pace.note_awaited(true);
-        if matches!(self.second, Second::None) {
+        if matches!(self.second, ResyncState::None) {
             if self.is_from_snapshot() {
                 tracing::error!(
                     "the snapshot's block is not in the chain: syncing the registry from the start"
@@ -77,41 +82,41 @@ impl Follower {
                     "reorg too deep to roll back: resyncing the registry from the start in the background"
                 );
             }
-            self.read_again(None);
+            self.start_resync(None);
         }
-        // What the contract says on this branch is not known.
+        // The contract's state on this branch is unknown.
         self.senders.status.send_modify(|status| status.block_time = None);
-        if lost_since.elapsed() > self.timing.stale_after && self.takes_any_checkpoint(client).await? {
+        if lost_since.elapsed() > self.timing.stale_after && self.try_any_checkpoint(client).await? {
             return Ok(());
         }
         self.report(Problem::Syncing);
-        match self.second_reading(self.timing.poll_with_subscription).await {
+        match self.finished_resync(self.timing.poll_with_subscription).await {
             Some(second) => self.change_over(second, client, None).await,
             // Another client may have our blocks by now.
-            None => Err(Trouble::Elsewhere),
+            None => Err(FollowError::SwitchClient),
         }
     }
 
-    /// As if a second reading had come near the head, and its disk had failed then.
+    /// Simulates a disk failure in a resync that has nearly finished.
     #[cfg(test)]
-    pub(crate) fn break_second_reading(&mut self) {
-        let mut second = SecondReading::open(&self.setup, None).unwrap();
+    pub(crate) fn break_resync(&mut self) {
+        let mut second = Resync::open(&self.setup, None).unwrap();
         second.break_disk();
-        self.second = Second::Done(Box::new(second));
+        self.second = ResyncState::Done(Box::new(second));
     }
 
-    /// What both readings have verified.
+    /// The shared signature cache.
     #[cfg(test)]
-    pub(crate) fn verdicts(&self) -> Arc<crate::keeper::proofs::Verdicts> {
+    pub(crate) fn verdicts(&self) -> Arc<crate::keeper::proofs::SignatureCache> {
         Arc::clone(&self.keeper.as_ref().unwrap().verdicts)
     }
 
-    /// Begins a second reading. The log tells its `purpose` once it may run.
-    fn read_again(&mut self, purpose: Option<&'static str>) {
+    /// Starts a resync. `purpose` is logged once it is allowed to run.
+    fn start_resync(&mut self, purpose: Option<&'static str>) {
         let keeper = self.keeper.as_ref();
         let milestone = keeper.and_then(Keeper::origin).map(|origin| origin.snapshot.block.number);
         let is_proven = keeper.is_some_and(Keeper::is_proven);
-        let task = Task {
+        let task = ResyncTask {
             setup: KeeperSetup {
                 milestone,
                 is_audit: keeper.is_some_and(Keeper::is_from_checkpoint),
@@ -129,7 +134,7 @@ impl Follower {
         };
         let mut second = JoinSet::new();
         second.spawn(task.run());
-        self.second = Second::Running(second);
+        self.second = ResyncState::Running(second);
     }
 
     fn publish_no_audit(&self) {
@@ -139,40 +144,43 @@ impl Follower {
         });
     }
 
-    /// Whether no second reading ends before the operator changes something.
+    /// Whether the resync is blocked until the operator changes a setting.
     pub(super) fn is_audit_withheld(&self) -> bool {
         self.senders.completeness.borrow().audit.is_some_and(|audit| audit.state.is_withheld())
     }
 
-    /// The second reading, if it is done, or is within this time.
-    async fn second_reading(&mut self, patience: Duration) -> Option<Box<SecondReading>> {
-        let done = match std::mem::replace(&mut self.second, Second::None) {
-            Second::None => return None,
-            Second::Done(second) => return Some(second),
-            Second::Running(mut tasks) => match tokio::time::timeout(patience, tasks.join_next()).await {
-                Ok(done) => done,
-                Err(_) => {
-                    self.second = Second::Running(tasks);
-                    return None;
+    /// Returns the resync if it finishes within `max_wait`.
+    async fn finished_resync(&mut self, max_wait: Duration) -> Option<Box<Resync>> {
+        let done = match std::mem::replace(&mut self.second, ResyncState::None) {
+            ResyncState::None => return None,
+            ResyncState::Done(second) => return Some(second),
+            ResyncState::Running(mut tasks) => {
+                match tokio::time::timeout(max_wait, tasks.join_next()).await {
+                    Ok(done) => done,
+                    Err(_) => {
+                        self.second = ResyncState::Running(tasks);
+                        return None;
+                    }
                 }
-            },
+            }
         };
         match done {
             Some(Ok(Ok(reading))) => return Some(Box::new(reading)),
-            // The state in use is not concerned; it is tried again with the next block.
+            // The live state is unaffected; the resync is retried with the next block.
             Some(Ok(Err(error))) => tracing::error!(%error, "background registry sync failed"),
             Some(Err(_)) | None => tracing::error!("background registry sync ended unexpectedly"),
         }
-        // Whoever waits for it would begin the next one at once.
-        tokio::time::sleep(patience).await;
+        // Otherwise the caller would start the next one at once.
+        tokio::time::sleep(max_wait).await;
         None
     }
 
-    /// At the head: a history that was never held against its headers is read once more, and compared with what we have.
+    /// At the head: resyncs a history that was never verified against its headers, and compares it with the
+    /// live state.
     pub(super) async fn prove(&mut self, client: &Client, head: &Header) -> Result<()> {
-        if !self.needs_second_reading() {
-            // A branch that was read beside this one turned out to be none.
-            self.second = Second::None;
+        if !self.needs_resync() {
+            // Any resync for a suspected deep reorg is no longer needed.
+            self.second = ResyncState::None;
             self.publish_no_audit();
             return Ok(());
         }
@@ -180,8 +188,8 @@ impl Follower {
             return Ok(());
         }
         self.pace.note_awaited(self.is_from_snapshot());
-        if matches!(self.second, Second::None) {
-            self.read_again(Some(if self.is_from_snapshot() {
+        if matches!(self.second, ResyncState::None) {
+            self.start_resync(Some(if self.is_from_snapshot() {
                 "registry restored from a snapshot: verifying it against the contract's history; duties start afterwards"
             } else if self.keeper.as_ref().is_some_and(Keeper::is_from_checkpoint) {
                 "auditing the checkpoint against the contract's history; duties continue"
@@ -191,13 +199,13 @@ impl Follower {
                 "verifying registry history in the background; duties continue"
             }));
         }
-        match self.second_reading(Duration::ZERO).await {
+        match self.finished_resync(Duration::ZERO).await {
             Some(second) => self.change_over(second, client, Some(head)).await,
             None => Ok(()),
         }
     }
 
-    /// Says what the history that was read last tells of the snapshot that the registry began from.
+    /// Publishes and logs the result of verifying the snapshot that the registry was restored from.
     fn publish_origin(&self, is_first: bool) {
         let Some(origin) = self.keeper.as_ref().and_then(Keeper::origin) else { return };
         let before = self.senders.completeness.borrow().origin;
@@ -218,14 +226,14 @@ impl Follower {
         }
     }
 
-    /// Changes over to the second reading, at the block of the present state if there is a `head` that has it in its chain.
+    /// Switches to the resynced state: at the current cursor if `present` is a head whose chain has it.
     async fn change_over(
         &mut self,
-        mut second: Box<SecondReading>,
+        mut second: Box<Resync>,
         client: &Client,
         present: Option<&Header>,
     ) -> Result<()> {
-        let head = client.head().await.map_err(|error| lost(client, &error))?;
+        let head = client.head().await.map_err(|error| connection_error(client, &error))?;
         let last = match (present, self.cursor()) {
             (Some(_), Some(cursor)) => cursor.number,
             (_, _) => head.number().saturating_sub(self.setup.rules.follow_distance),
@@ -234,39 +242,40 @@ impl Follower {
         self.count_holes(second.take_holes());
         match finished {
             Ok(()) => {}
-            Err(SecondError::Read(error)) => {
-                self.second = Second::Done(second);
-                return Err(read_trouble(client, &error));
+            Err(ResyncError::Read(error)) => {
+                self.second = ResyncState::Done(second);
+                return Err(read_error(client, &error));
             }
-            // A database that failed once takes no more: it is opened anew with the next block, and the state in use is published meanwhile.
-            Err(SecondError::Keeper(error)) if present.is_some() => {
+            // A failed database refuses all writes: it is reopened with the next block, and the live state is
+            // published meanwhile.
+            Err(ResyncError::Keeper(error)) if present.is_some() => {
                 tracing::error!(%error, "background registry sync failed");
                 return Ok(());
             }
-            Err(error @ SecondError::Folder(_)) => {
+            Err(error @ ResyncError::Directory(_)) => {
                 tracing::error!(%error, "background registry sync failed");
                 return Ok(());
             }
-            Err(SecondError::Keeper(error)) => return Err(Trouble::Internal(error)),
-            Err(SecondError::Worker) => return Err(Trouble::Fatal(RegistryError::Worker)),
+            Err(ResyncError::Keeper(error)) => return Err(FollowError::Internal(error)),
+            Err(ResyncError::Worker) => return Err(FollowError::Fatal(RegistryError::Worker)),
         }
         if present.is_some() && second.cursor() != self.cursor() {
-            // The chain went another way meanwhile; it is compared with the next block.
-            self.second = Second::Done(second);
+            // A reorg happened meanwhile; compare again at the next block.
+            self.second = ResyncState::Done(second);
             return Ok(());
         }
         let newest = present.is_none().then(|| head.timestamp());
-        let (data, was_from_snapshot) = (self.setup.folder.clone(), self.is_from_snapshot());
+        let (data, was_from_snapshot) = (self.setup.dir.clone(), self.is_from_snapshot());
         let (report, difference) = self
             .with_keeper(move |keeper| {
-                let Some(other) = second.other(newest) else { return Ok(Default::default()) };
+                let Some(other) = second.resynced_state(newest) else { return Ok(Default::default()) };
                 let changed = keeper.change_over(other)?;
                 drop(second);
-                SecondReading::discard(&data);
+                Resync::discard(&data);
                 Ok(changed)
             })
             .await?;
-        self.found(client);
+        self.record_success(client);
         self.publish_no_audit();
         self.publish_origin(was_from_snapshot);
         self.publish_basis();
@@ -274,15 +283,15 @@ impl Follower {
         if was_from_snapshot {
             log_snapshot_difference(&difference);
             self.senders.status.send_modify(|status| status.digest = None);
-            self.note(&report);
+            self.record_report(&report);
             return Ok(());
         }
         log_difference(&difference, present.is_some());
         if present.is_some() && !difference.is_none() {
-            // That of the repaired state is told when it is published.
+            // The repaired state's digest is set on publication.
             self.senders.status.send_modify(|status| status.digest = None);
         }
-        self.note(&report);
+        self.record_report(&report);
         if present.is_some() && !difference.is_none() {
             self.senders.completeness.send_modify(|known| known.repaired = known.repaired.saturating_add(1));
         }
@@ -290,7 +299,7 @@ impl Follower {
     }
 }
 
-/// Says what the snapshot had wrong, at the present block.
+/// Logs the snapshot's errors, as of the current block.
 fn log_snapshot_difference(difference: &Difference) {
     let Difference { added, removed, changed, operators, shares, owners } = difference;
     tracing::info!(shares, "registry history synced; replacing the snapshot");
@@ -308,7 +317,6 @@ fn log_snapshot_difference(difference: &Difference) {
     }
 }
 
-/// Says what was missing.
 fn log_difference(difference: &Difference, is_same_chain: bool) {
     if !is_same_chain {
         tracing::warn!(?difference, "registry resynced after the reorg");

@@ -1,10 +1,13 @@
-//! Asks the contract about all of a checkpoint that it can confirm without history. Nothing is sent: these are all `eth_call`s.
+//! Checks a checkpoint against the contract's current state, as far as possible. Sends no transactions, only
+//! `eth_call`s.
 //!
-//! Each cluster's tuple, which has its number of validators, is held against the hash that the contract keeps. Each key is confirmed with its
-//! owner and operators by trying to ask for its exit, and each operator's count leaves no room for a further cluster. So the checkpoint has exactly
-//! the contract's registrations, except that it may lack clusters that are liquidated.
+//! Each cluster's tuple, which includes its validator count, is checked against the hash that the contract
+//! stores. Each key is confirmed with its owner and operators by simulating its exit request, and each
+//! operator's validator count rules out a further cluster. So the checkpoint has exactly the contract's
+//! registrations, except that it may lack liquidated clusters.
 //!
-//! Contracts have changed tuples without an event, so a tuple that differs refuses nothing by itself: [`odd`] says what must hold then.
+//! Contracts have changed tuples without an event, so a differing tuple alone rejects nothing: [`odd`] says
+//! what must hold then.
 
 mod odd;
 
@@ -20,44 +23,46 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
 use types::{Address, PublicKeyBytes};
 
-use self::odd::{Counts, Odd};
-use crate::keeper::book::{Account, Book, Untrue};
+use self::odd::{Counts, OddCluster};
+use crate::keeper::book::{ExpectedCluster, ExpectedState, Mismatch};
 use crate::state::oddities::Oddities;
 
-/// Calls that are under way at the same time.
+/// Maximum number of concurrent calls.
 const AT_ONCE: usize = 8;
 /// Keys in one call: about five million gas.
 const KEYS_AT_ONCE: usize = 500;
-/// Clusters whose tuples may differ. Each costs further calls, and so many are no history but a forgery, or a contract that we do not know.
+/// Limit on clusters whose tuples differ from the contract. Each costs extra calls, and more suggest a
+/// forgery or an unknown contract.
 const MOST_ODD: usize = 256;
-/// Operators in a row, after the last that is listed, that have no validators. Anybody can register as many as he likes with keys that nodes ignore.
+/// Stop after this many operators in a row without validators, past the last listed id. Anybody can register
+/// any number with keys that nodes ignore.
 const MOST_IDLE: u32 = 1024;
-/// Asks where it does not matter who does.
+/// Sender for calls where any will do.
 const ANYBODY: Address = Address::repeat_byte(0xca);
 
 /// Why a checkpoint is not confirmed.
-pub(super) enum Unconfirmed {
-    Untrue(Untrue),
+pub(super) enum ConfirmError {
+    Mismatch(Mismatch),
     Call(CallError),
 }
 
-impl From<CallError> for Unconfirmed {
+impl From<CallError> for ConfirmError {
     fn from(error: CallError) -> Self {
         Self::Call(error)
     }
 }
 
-impl From<Untrue> for Unconfirmed {
-    fn from(why: Untrue) -> Self {
-        Self::Untrue(why)
+impl From<Mismatch> for ConfirmError {
+    fn from(why: Mismatch) -> Self {
+        Self::Mismatch(why)
     }
 }
 
-fn untrue(what: String) -> Unconfirmed {
-    Unconfirmed::Untrue(Untrue(what))
+fn mismatch(what: String) -> ConfirmError {
+    ConfirmError::Mismatch(Mismatch(what))
 }
 
-/// The contract at the end of a block.
+/// Contract queries at a given block.
 #[derive(Clone, Copy)]
 pub(super) struct Contract<'a> {
     pub client: &'a Client,
@@ -85,7 +90,8 @@ impl Contract<'_> {
         })
     }
 
-    /// Whether any operator was ever registered with this key; `None` if the contract does not tell. It never tells which one.
+    /// Whether any operator was ever registered with this key; `None` if unknown. The contract never says
+    /// which operator.
     pub(super) async fn has_key(self, text: &[u8]) -> Result<Option<bool>, CallError> {
         let Ok(text) = std::str::from_utf8(text) else { return Ok(None) };
         Ok(match self.call(ANYBODY, operator::register(text, U256::ZERO, false).calldata).await? {
@@ -95,8 +101,8 @@ impl Contract<'_> {
         })
     }
 
-    /// Holds all of a book against the contract. Returns, and logs, what is not confirmed and no reason to refuse it.
-    pub(super) async fn confirm(self, book: &Book) -> Result<Oddities, Unconfirmed> {
+    /// Checks `book` against the contract. Returns and logs the mismatches that are no reason to reject it.
+    pub(super) async fn confirm(self, book: &ExpectedState) -> Result<Oddities, ConfirmError> {
         let clusters: Vec<_> = book
             .clusters
             .iter()
@@ -106,14 +112,16 @@ impl Contract<'_> {
         while let Some(found) = clusters.try_next().await? {
             odd.extend(found);
             if odd.len() > MOST_ODD {
-                return Err(untrue(format!("more than {MOST_ODD} of its clusters differ from the contract")));
+                return Err(mismatch(format!(
+                    "more than {MOST_ODD} of its clusters differ from the contract"
+                )));
             }
         }
         let (counted, unconfirmed) = self.operators(book).await?;
         let counts = Counts::of(book, &odd, counted);
-        let oddities = counts.judge(unconfirmed)?;
+        let oddities = counts.check(unconfirmed)?;
         for owner in counts.owners_that_may_have_more() {
-            self.has_no_further_key(owner, book).await?;
+            self.check_no_further_key(owner, book).await?;
         }
         for what in &oddities.named {
             tracing::warn!(what, "not confirmed by the contract; duties are not affected (ODD-CLUSTERS.md)");
@@ -127,8 +135,8 @@ impl Contract<'_> {
         Ok(oddities)
     }
 
-    /// Why the contract does not take this tuple, if it does not.
-    async fn objection(
+    /// Returns the revert if the contract rejects this tuple.
+    async fn tuple_revert(
         self,
         owner: Address,
         ids: &[u64],
@@ -136,26 +144,26 @@ impl Contract<'_> {
     ) -> Result<Option<Revert>, CallError> {
         let cluster = ClusterRef { operator_ids: ids.to_vec(), cluster: tuple };
         let mut answer = self.call(ANYBODY, Books::Current.burn_rate_call(owner, &cluster)).await?;
-        // It has not migrated to ether.
+        // Not yet migrated to ether.
         if matches!(answer, Err(Revert::Registry { name: "IncorrectClusterVersion", .. })) {
             answer = self.call(ANYBODY, Books::Legacy.burn_rate_call(owner, &cluster)).await?;
         }
         Ok(answer.err())
     }
 
-    /// Confirms a cluster's keys, which takes no tuple, and tells if its tuple is odd.
+    /// Confirms a cluster's keys (no tuple needed); returns it if its tuple differs.
     async fn cluster<'b>(
         self,
         owner: Address,
         ids: &'b [u64],
-        account: &Account,
-    ) -> Result<Option<Odd<'b>>, Unconfirmed> {
-        let wrong = |what: String| untrue(format!("{} {what}", odd::name(owner, ids)));
+        account: &ExpectedCluster,
+    ) -> Result<Option<OddCluster<'b>>, ConfirmError> {
+        let wrong = |what: String| mismatch(format!("{} {what}", odd::describe_cluster(owner, ids)));
         let (listed, counted) = (account.keys.len(), account.tuple.validator_count);
         if u32::try_from(listed) != Ok(counted) {
             return Err(wrong(format!("has {counted} validators, not {listed}")));
         }
-        let objection = self.objection(owner, ids, account.tuple).await?;
+        let objection = self.tuple_revert(owner, ids, account.tuple).await?;
         let keys: Vec<_> = account.keys.iter().collect();
         for keys in keys.chunks(KEYS_AT_ONCE) {
             let exit = validator::bulk_exit(keys.iter().map(|key| key.0.to_vec()).collect(), ids.to_vec());
@@ -165,14 +173,15 @@ impl Contract<'_> {
             }
         }
         let Some(objection) = objection else { return Ok(None) };
-        // The one tuple that can be guessed: a liquidation leaves nothing but the count.
+        // The only guessable tuple: a liquidation resets everything but the count.
         let liquidated = Cluster { validator_count: counted, active: false, ..Cluster::NEW };
-        let is_liquidated = self.objection(owner, ids, liquidated).await?.is_none();
-        Ok(Some(Odd { owner, ids, tuple: account.tuple, objection, is_liquidated }))
+        let is_liquidated = self.tuple_revert(owner, ids, liquidated).await?.is_none();
+        Ok(Some(OddCluster { owner, ids, tuple: account.tuple, objection, is_liquidated }))
     }
 
-    /// An owner must have none of our keys but those that the book lists for it: that would be a second registration, and maybe the one that counts.
-    async fn has_no_further_key(self, owner: Address, book: &Book) -> Result<(), Unconfirmed> {
+    /// Fails if `owner` has registered one of our validator keys that `book` does not list for it: that
+    /// second registration might be the valid one.
+    async fn check_no_further_key(self, owner: Address, book: &ExpectedState) -> Result<(), ConfirmError> {
         let mut keys = BTreeSet::new();
         for ((_, ids), account) in &book.clusters {
             keys.extend(account.keys.iter().copied().filter(|_| book.is_own(ids)));
@@ -183,7 +192,7 @@ impl Contract<'_> {
         let ask = move |key: PublicKeyBytes| {
             Box::pin(async move {
                 if self.view(view::validator_call(owner, &key.0), view::read_validator).await? {
-                    return Err(untrue(format!(
+                    return Err(mismatch(format!(
                         "it leaves out that {owner} has registered validator {key} too"
                     )));
                 }
@@ -205,10 +214,14 @@ impl Contract<'_> {
         Ok((found.owner, found.is_registered(legacy.as_ref()), count))
     }
 
-    /// Returns the validators of each registered operator, and in words the operators that are not confirmed.
+    /// Returns each registered operator's validator count, and describes the unconfirmed operators.
     ///
-    /// Ids are given out in order, and nodes ignore some operators: all are asked for, up to the first that does not exist, or to [`MOST_IDLE`].
-    async fn operators(self, book: &Book) -> Result<(BTreeMap<u64, u64>, Vec<String>), Unconfirmed> {
+    /// Ids are sequential, and nodes ignore some operators, so all ids are queried, up to the first that does
+    /// not exist, or to [`MOST_IDLE`].
+    async fn operators(
+        self,
+        book: &ExpectedState,
+    ) -> Result<(BTreeMap<u64, u64>, Vec<String>), ConfirmError> {
         let version = self.view(view::version_call(), view::read_version).await?;
         let unknown = || CallError::Unreadable(format!("unknown contract version {version}"));
         let generation = Generation::from_version(&version).ok_or_else(unknown)?;
@@ -222,7 +235,7 @@ impl Contract<'_> {
         while let Some((id, (owner, is_registered, count))) = operators.try_next().await? {
             if owner.is_zero() {
                 if let Some((id, _)) = book.operators.range(id..).chain(book.operators.range(..1)).next() {
-                    return Err(untrue(format!("the contract has no operator {id}")));
+                    return Err(mismatch(format!("the contract has no operator {id}")));
                 }
                 break;
             }
@@ -232,11 +245,11 @@ impl Contract<'_> {
                     unconfirmed.push(format!("operator {id} (removed, but active in the contract)"));
                 }
                 Some(listed) if *listed != is_registered.then_some(owner) => {
-                    return Err(untrue(format!("operator {id} differs from the contract")));
+                    return Err(mismatch(format!("operator {id} differs from the contract")));
                 }
                 _ => {}
             }
-            // Also of the revived: a forger could call any operator removed.
+            // Count revived ones too: a forger could claim any was removed.
             counts.extend(is_registered.then_some((id, count)));
             let is_idle = count == 0 && book.operators.range(id..).next().is_none();
             idle = if is_idle { idle.saturating_add(1) } else { 0 };

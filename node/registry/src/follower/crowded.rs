@@ -1,7 +1,7 @@
-//! A block with many events waits until the votes of the slot are over.
+//! Delays a block with many events until the slot has been attested.
 //!
-//! The head that makes a block due is also the one that the operator votes on. Anybody can fill every block with registrations, whose signatures,
-//! shares and writes would take processor and disk just then.
+//! The head that makes a block due is also the one the operator attests to. Anybody can fill every block with
+//! registrations, whose signatures, shares and writes would compete for CPU and disk just then.
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use execution::Header;
 use super::Follower;
 use crate::keeper::Range;
 
-/// From so many events on, blocks take tens of milliseconds.
+/// With this many events, blocks take tens of milliseconds.
 const CROWDED: usize = 8;
-/// A node with so many blocks to read is catching up, and does not wait.
+/// A node this many blocks behind is catching up, and does not wait.
 pub(super) const BEHIND: u64 = 4;
 
 impl Follower {
-    /// Leaves crowded blocks alone for the first part of a slot, which begins with the time of the chain's head.
+    /// Delays blocks with many events for `busy` into the slot, counted from the timestamp of the chain's
+    /// head.
     #[must_use]
     pub fn giving_way_for(mut self, busy: Duration) -> Self {
         self.busy = busy;
@@ -25,8 +26,8 @@ impl Follower {
     }
 }
 
-/// Waits until `busy` after the time of the head, if these blocks are crowded.
-pub(super) async fn give_way(range: &Range, head: &Header, busy: Duration) {
+/// Waits until `busy` after the head's time, if the range has many events.
+pub(super) async fn delay_if_crowded(range: &Range, head: &Header, busy: Duration) {
     let into_slot = unix_time().saturating_sub(Duration::from_secs(head.timestamp()));
     if let Some(pause) = pause(range.blocks.iter().map(|block| block.events.len()).sum(), into_slot, busy) {
         tokio::time::sleep(pause).await;

@@ -1,4 +1,5 @@
-//! How far the branch that was read is finalized. Only the event log needs it, so no failure here counts against a client.
+//! Tracks the finalized block of our branch. Only the event log needs it, so no failure here counts against a
+//! client.
 
 use execution::BlockRef;
 use execution::{CallError, Client};
@@ -6,11 +7,11 @@ use execution::{CallError, Client};
 use super::Follower;
 use crate::storage::activity::Finalized;
 
-/// Blocks between two questions. The answer changes once an epoch.
+/// Blocks between finality requests; it changes once an epoch.
 const ASK_EVERY: u64 = 8;
 
 impl Follower {
-    /// Asks every [`ASK_EVERY`] blocks, if anybody listens.
+    /// Polls every [`ASK_EVERY`] blocks, if subscribed to.
     pub(super) async fn follow_finality(&mut self, client: &Client) {
         let Some(cursor) = self.cursor() else { return };
         let is_due = self.finality_asked_at.is_none_or(|at| at.number.abs_diff(cursor.number) >= ASK_EVERY);
@@ -19,7 +20,7 @@ impl Follower {
         }
         self.finality_asked_at = Some(cursor);
         let known = self.senders.activity.borrow().as_ref().and_then(|activity| activity.finalized);
-        // The next block must not wait for it.
+        // Keep the next block from waiting.
         let answer =
             tokio::time::timeout(self.timing.request / 5, newly_finalized(client, cursor, known)).await;
         let is_logged = std::mem::replace(&mut self.lacks_finality, !matches!(answer, Ok(Ok(_))));

@@ -19,52 +19,55 @@ use crate::state::ports::{Armer, ShareOpener};
 use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::storage::activity::Activity;
 
-/// Exit requests that may wait unread; a reader that falls behind is told how many it lost.
+/// Capacity of the exit request channel; a lagging reader is told how many it lost.
 const EXITS_WAITING: usize = 1024;
-/// Changes of fee recipients that may wait unread, likewise.
+/// Capacity of the channel of fee recipient changes.
 const RECIPIENTS_WAITING: usize = 1024;
 
 /// The configuration of the registry.
 #[derive(Clone)]
 pub struct RegistryConfig {
-    /// The data folder.
+    /// Data directory.
     pub folder: PathBuf,
     /// The network.
     pub rules: Arc<NetworkRules>,
-    /// Execution clients, `http(s)` or `ws(s)`; the first that can be used is used.
+    /// Execution clients, `http(s)` or `ws(s)`; the first usable one is used.
     pub urls: Vec<Url>,
     /// The text of our operator's public key, as it is registered.
     pub operator_key_text: String,
-    /// Pace; [`Timing::of`] fits a network.
+    /// Intervals; see [`Timing::of`].
     pub timing: Timing,
 }
 
-/// How often things are tried, and how long they may take.
+/// The registry's poll intervals, timeouts and backoffs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// Between two polls of the head, without a subscription to new heads.
+    /// Interval for polling the head without a subscription to new heads.
     pub poll: Duration,
-    /// Between two polls of the head with a subscription, in case that is silent.
+    /// Interval for polling the head with a subscription, in case it goes silent.
     pub poll_with_subscription: Duration,
-    /// For one call.
+    /// Call timeout.
     pub request: Duration,
-    /// After the first failure; doubled with each further one.
+    /// First retry delay; doubled with each further failure.
     pub backoff_least: Duration,
-    /// At most.
+    /// Its cap.
     pub backoff_most: Duration,
-    /// A head older than this is not healthy. Not below the age at which votes and blocks stop: until then it may be a chain with few blocks.
+    /// An older head is unhealthy. At least the age at which attestations and blocks stop: until then the
+    /// chain may just have few blocks.
     pub stale_after: Duration,
-    /// A client whose head is older than this is left, if there is another one. Well below the age at which votes and blocks stop.
+    /// Switch to another client, if any, when the head is older than this. Well below the age at which
+    /// signing stops.
     pub leave_after: Duration,
-    /// Blocks that are held against their headers before the first duties. On a first start, older ones are read from the clients' index,
-    /// which takes a minute or two, and held against their headers while duties go on, which takes an hour or more on a public network.
+    /// Number of recent blocks verified against their headers before the first duties. On a first start,
+    /// older blocks are read from the clients' log index, which takes a minute or two, and verified while
+    /// duties run, which takes an hour or more on a public network.
     pub proven_first: u64,
 }
 
 impl Timing {
-    /// The pace of a network: six looks per slot, stale after an epoch and a slot (396 s on public networks) but no fewer than 25 slots, left for
-    /// another client after 8. A first start proves the last 10,000 blocks before it begins with duties:
-    /// more than a day of a public network, and all there is of a local one.
+    /// Defaults for a network: six polls per slot, stale after an epoch and a slot (396 s on public networks)
+    /// but no fewer than 25 slots, client switch after 8. A first start verifies the last 10,000 blocks
+    /// before duties begin: more than a day of a public network, and all of a local one.
     #[must_use]
     pub fn of(rules: &NetworkRules) -> Self {
         let slot = Duration::from_millis(rules.slot_millis());
@@ -83,7 +86,7 @@ impl Timing {
     }
 }
 
-/// What can be read of a running registry. Cheap to clone.
+/// A read handle to a running registry. Cheap to clone.
 #[derive(Clone)]
 pub struct Registry {
     set: watch::Receiver<Arc<ValidatorSet>>,
@@ -97,8 +100,8 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Opens the database, checks what it is bound to, arms the shares it knows and publishes its set. Nothing is asked of an
-    /// execution client yet: that is the [`Follower`]'s work. This call blocks for as long as reading the database takes.
+    /// Opens the database, checks its network and operator, arms the known shares and publishes the validator
+    /// set. Only the [`Follower`] contacts execution clients. This call blocks while the database is read.
     ///
     /// # Errors
     /// [`RegistryError`]; `operator_must_decide` tells whether trying again can help.
@@ -110,7 +113,7 @@ impl Registry {
         execution::check_urls(&config.urls).map_err(RegistryError::Urls)?;
         let clients = Clients::new(&config.urls, config.timing.request);
         let setup = KeeperSetup {
-            folder: config.folder,
+            dir: config.folder,
             rules: config.rules,
             own_text: config.operator_key_text.into_bytes().into(),
             decryptor,
@@ -158,38 +161,38 @@ impl Registry {
         ))
     }
 
-    /// The present set.
+    /// The current set.
     #[must_use]
     pub fn set(&self) -> Arc<ValidatorSet> {
         Arc::clone(&self.set.borrow())
     }
 
-    /// The set and its changes; a new one is published after each block that changed anything.
+    /// Subscribes to the validator set, which is published after each block that changes it.
     #[must_use]
     pub fn sets(&self) -> watch::Receiver<Arc<ValidatorSet>> {
         self.set.clone()
     }
 
-    /// How the registry is.
+    /// The current status.
     #[must_use]
     pub fn status(&self) -> RegistryStatus {
         self.status.borrow().clone()
     }
 
-    /// How the registry is, and its changes.
+    /// Subscribes to status changes.
     #[must_use]
     pub fn statuses(&self) -> watch::Receiver<RegistryStatus> {
         self.status.clone()
     }
 
-    /// The newest contract events and their changes; `None` until the contract was read to its head in this process. Finality is followed only while
-    /// somebody holds a receiver.
+    /// Subscribes to the newest contract events; `None` until this process has synced to the head. Finality
+    /// is tracked only while there is a receiver.
     #[must_use]
     pub fn activity(&self) -> watch::Receiver<Option<Activity>> {
         self.activity.subscribe()
     }
 
-    /// The checkpoints that this node can write: none before its history is proven, unless it was taken from one.
+    /// The checkpoint archive. It is empty until the history is verified, unless a checkpoint was loaded.
     #[must_use]
     pub fn checkpoints(&self) -> Archive {
         self.archive.clone()
@@ -201,21 +204,21 @@ impl Registry {
         self.counter.counts()
     }
 
-    /// How complete what was read is, and its changes.
+    /// Subscribes to the history's verification state.
     #[must_use]
     pub fn completeness(&self) -> watch::Receiver<Completeness> {
         self.completeness.clone()
     }
 
-    /// Exits that are asked for from now on, or were in the last blocks while the node was away; those of a chain that is read for the
-    /// first time are not told. Our own are written down before they are told ([`Armer::keep_exits`]).
+    /// Subscribes to exit requests from now on, including recent ones made while the node was offline, but
+    /// not those in the initial sync. Our own are stored before they are sent ([`Armer::keep_exits`]).
     #[must_use]
     pub fn exits(&self) -> broadcast::Receiver<ExitRequest> {
         self.exits.subscribe()
     }
 
-    /// Owners of validators of ours that change their fee recipient from now on. Each is told before the set that has the new recipient
-    /// is published; what happened while the node was away is not told.
+    /// Subscribes to fee recipient changes by our validators' owners. Each is sent before the set with the
+    /// new recipient is published; changes made while the node was offline are not sent.
     #[must_use]
     pub fn recipient_changes(&self) -> broadcast::Receiver<RecipientChange> {
         self.recipients.subscribe()

@@ -1,4 +1,4 @@
-//! On which terms a second reading may use the execution clients (`node/decisions/0158`).
+//! Which execution clients a resync may use, and at what rate (`node/decisions/0158`).
 
 use std::future::pending;
 use std::num::NonZeroU32;
@@ -10,41 +10,42 @@ use tokio::sync::watch;
 use super::Follower;
 use super::status::AuditState;
 
-/// Requests a second where the operator has named no pace: the main network in about half a day.
-const USUAL: u32 = 200;
+/// Default rate limit, in requests per second: enough to resync mainnet in about half a day.
+const DEFAULT_REQUESTS_PER_S: u32 = 200;
 
-/// What the terms follow from, besides the clients.
+/// Inputs that decide a resync's rate limit.
 #[derive(Clone)]
 pub(super) struct Pace {
-    /// Requests a second; 0 is off. Naming any asks for hosted clients too.
+    /// Requests per second; 0 is off. If set, allows hosted clients.
     setting: watch::Receiver<Option<u32>>,
     is_busy: IsBusy,
-    /// Duties wait for the reading.
+    /// Duties wait for the resync.
     is_awaited: watch::Sender<bool>,
 }
 
-/// The terms of the moment.
-pub(super) struct Terms {
+/// Current resync limits.
+pub(super) struct ResyncLimits {
     pub state: AuditState,
     pub per_second: Option<NonZeroU32>,
     /// Duties wait.
     pub is_awaited: bool,
-    /// Those that may be read from.
+    /// Clients the resync may use.
     pub clients: Clients,
-    /// Those that a sample may be asked of: also hosted ones, or nobody could tell what asking for them costs.
+    /// Clients that may be sampled. Includes hosted ones, so that the cost of using them can be estimated.
     pub sampled: Clients,
 }
 
-impl Terms {
+impl ResyncLimits {
     /// Whether a hosted client is left out.
-    pub(super) fn spares_hosted(&self) -> bool {
+    pub(super) fn excludes_hosted(&self) -> bool {
         self.sampled.has_hosted() && !self.clients.has_hosted()
     }
 }
 
 impl Follower {
-    /// Paces the readings that no duty waits for, and holds them while `is_busy`. The setting is in requests a second, and 0 is off. Without
-    /// one they have a usual pace, and ask no [hosted](execution::is_hosted) client.
+    /// Rate-limits resyncs that no duty waits for, and pauses them while `is_busy`. `setting` is in requests
+    /// per second; 0 is off. If unset, a default applies, and no [hosted](execution::is_hosted) client is
+    /// used.
     #[must_use]
     pub fn with_audit_pace(mut self, setting: watch::Receiver<Option<u32>>, is_busy: IsBusy) -> Self {
         self.pace = Pace { setting, is_busy, ..self.pace };
@@ -53,7 +54,7 @@ impl Follower {
 }
 
 impl Pace {
-    /// One that never changes.
+    /// A constant setting.
     pub(super) fn fixed(setting: Option<u32>) -> Self {
         let (setting, is_awaited) = (watch::channel(setting).1, watch::Sender::new(false));
         Self { setting, is_busy: Arc::new(|| false), is_awaited }
@@ -63,7 +64,7 @@ impl Pace {
         self.is_awaited.send_if_modified(|was| std::mem::replace(was, is_awaited) != is_awaited);
     }
 
-    /// Ends when [`Self::terms`] may be others than they are now.
+    /// Completes when [`Self::terms`] may have changed.
     pub(super) fn changed(&self, clients: &Clients) -> impl Future<Output = ()> + use<> {
         let (mut setting, mut is_awaited) = (self.setting.clone(), self.is_awaited.subscribe());
         setting.mark_unchanged();
@@ -78,14 +79,20 @@ impl Pace {
         }
     }
 
-    /// `has_hole`: the registry in use was read from an index that is now known to lack events.
-    pub(super) fn terms(&self, clients: &Clients, has_hole: bool) -> Terms {
+    /// `has_hole`: the live registry was read from a log index now known to lack events.
+    pub(super) fn terms(&self, clients: &Clients, has_hole: bool) -> ResyncLimits {
         let (setting, is_awaited) = (*self.setting.borrow(), *self.is_awaited.borrow());
         if is_awaited {
             let (clients, sampled) = (clients.clone(), clients.clone());
-            return Terms { state: AuditState::Unpaced, per_second: None, is_awaited, clients, sampled };
+            return ResyncLimits {
+                state: AuditState::Unpaced,
+                per_second: None,
+                is_awaited,
+                clients,
+                sampled,
+            };
         }
-        let per_second = NonZeroU32::new(setting.unwrap_or(USUAL)).filter(|_| !has_hole);
+        let per_second = NonZeroU32::new(setting.unwrap_or(DEFAULT_REQUESTS_PER_S)).filter(|_| !has_hole);
         let guest = |may_be_hosted| {
             clients.for_guest(Pacer::new(per_second, Arc::clone(&self.is_busy)), may_be_hosted)
         };
@@ -96,7 +103,7 @@ impl Pace {
             (_, _, true) => AuditState::Unpaced,
             (_, _, false) => AuditState::Running,
         };
-        Terms { state, per_second, is_awaited, clients: allowed, sampled }
+        ResyncLimits { state, per_second, is_awaited, clients: allowed, sampled }
     }
 }
 

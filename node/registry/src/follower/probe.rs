@@ -16,7 +16,7 @@ pub enum ProbeError {
     /// It serves another chain, or one without the contract.
     #[error(transparent)]
     Unfit(RegistryError),
-    /// It gave no usable answer.
+    /// The request failed.
     #[error("{0}")]
     Failed(String),
 }
@@ -26,17 +26,17 @@ pub struct Probe {
     client: Client,
     /// Its address without credentials.
     pub name: String,
-    /// Whether it is syncing, by its own account.
+    /// Its self-reported sync status.
     pub syncing: Syncing,
-    /// It has not reached the chain's head: what it lacks says nothing yet.
+    /// It is behind the chain's head, so missing data proves nothing yet.
     pub lags: bool,
-    /// Its newest block.
+    /// Its head number.
     pub head: u64,
-    /// When that was made, in Unix seconds.
+    /// The head's time, in Unix seconds.
     pub head_time: u64,
-    /// Its gas limit, if the client tells it.
+    /// The head's gas limit, if reported.
     pub gas_limit: Option<u64>,
-    /// How long the request for it took.
+    /// Duration of the head request.
     pub latency: Duration,
 }
 
@@ -89,30 +89,30 @@ impl Probe {
         Ok(name)
     }
 
-    /// What the client at `url` calls itself, whichever chain it is on.
+    /// Returns the version string of the client at `url`, on any chain.
     ///
     /// # Errors
-    /// Why it did not tell.
+    /// The request failed.
     pub async fn version(url: &Url, timeout: Duration) -> Result<String, String> {
         let clients = Clients::new(std::slice::from_ref(url), timeout);
         let client = clients.connect(0).await.map_err(|error| error.to_string())?;
         client.version().await.map_err(|error| error.to_string())
     }
 
-    /// The chain of the client at `url`.
+    /// Chain id of the client at `url`.
     ///
     /// # Errors
-    /// Why it did not tell.
+    /// The request failed.
     pub async fn chain_id(url: &Url, timeout: Duration) -> Result<u64, String> {
         let clients = Clients::new(std::slice::from_ref(url), timeout);
         let client = clients.connect(0).await.map_err(|error| error.to_string())?;
         client.chain_id().await.map_err(|error| error.to_string())
     }
 
-    /// The block from which on it has all logs; the contract's first block if it has those of that one.
+    /// The oldest block from which the client has all logs, at the earliest the contract's first block.
     ///
     /// # Errors
-    /// It gave no usable answer.
+    /// A request failed.
     pub async fn oldest_block(&self, rules: &NetworkRules) -> Result<u64, ProbeError> {
         let find = async {
             reading::oldest_block(&self.client, rules.deploy_block, &self.client.head().await?).await
@@ -120,7 +120,7 @@ impl Probe {
         Box::pin(find).await.map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
     }
 
-    /// What to do if it lacks the contract's first block, with this client's flags.
+    /// Advice, with this client's flags, if it lacks the contract's first block.
     pub async fn advice_on_history(&self) -> &'static str {
         self.client.advice_on_history().await
     }
@@ -137,7 +137,7 @@ impl Probe {
         read.await.map(drop).map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
     }
 
-    /// Whether it has the header of a block in any form; `None` if it does not answer or has not reached that block.
+    /// Whether the client has a block's header in any form; `None` if it fails or has not reached that block.
     pub async fn has_header(&self, block: u64) -> Option<bool> {
         let root =
             super::receipts::receipts_root(&self.client, block).await.ok().filter(|_| block <= self.head)?;

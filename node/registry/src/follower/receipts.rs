@@ -1,7 +1,9 @@
-//! Gets the receipts that prove our shares and our owners' fee recipients: when a checkpoint is taken, and in the background while any is missing.
+//! Fetches the receipts that prove our shares and our owners' fee recipients: when a checkpoint is loaded,
+//! and in the background while any is missing.
 //!
-//! Those that this node has kept come first, then the sources in their order, and then the execution clients, for the blocks that the checkpoint names. Whoever gives a proof, it is
-//! held against a header of one of `execution.urls`, so a bad one costs nothing but a request.
+//! Stored proofs are tried first, then the checkpoint sources in order, then the execution clients, for the
+//! blocks that the checkpoint names. Every proof is verified against a header from one of `execution.urls`,
+//! so a bad one costs only a request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -28,89 +30,91 @@ use crate::keeper::Keeper;
 use crate::state::receipts::Search;
 use crate::state::set::ShareProofs;
 
-/// In the data folder, while the proofs of a source are read.
+/// Temporary file for proofs downloaded from a source.
 const STREAM: &str = "checkpoint.proofs";
-/// The pause between two searches grows to so many times the longest of a connection, which is an hour: each may be a large download.
+/// Maximum pause between searches, in multiples of the maximum reconnect backoff: an hour, as each may be a
+/// large download.
 const LONGEST_PAUSE: u32 = 360;
-/// The time that a source has in each round, in the same unit: a minute, eight, and an hour, in which a whole file's proofs come at the slowest pace.
+/// A source's timeout in each round, in maximum backoffs: a minute, eight, and an hour, enough for a whole
+/// file's proofs at the slowest rate.
 const TURNS: [u32; 3] = [6, 48, 360];
-/// The clients are left after so many calls in a row that failed: each may take its whole time limit.
+/// Give up on the clients after this many failed calls in a row: each may take a full timeout.
 const FAILURES_MOST: u32 = 8;
-/// A source is left after so many proofs that prove nothing, beyond one for each that is missing.
+/// Give up on a source after this many useless proofs, plus one for each missing proof.
 const USELESS_MOST: usize = 1024;
-/// Where that field begins in a header's RLP: after the list's length, four hashes and an address.
+/// Offset of the receipts root in header RLP: after the list length, four hashes and an address.
 const RAW_RECEIPTS_ROOT: usize = 3 + 4 * 33 + 21;
 /// Owners in one request for logs.
 const OWNERS_AT_ONCE: usize = 256;
 
-/// The search in the background.
-pub(super) struct Seeking {
-    /// One at most, with the digest of its checkpoint. Dropped, it ends.
-    task: JoinSet<(Root, Sought)>,
+/// The background proof search.
+pub(super) struct BackgroundSearch {
+    /// At most one task, with its checkpoint's digest; aborts on drop.
+    task: JoinSet<(Root, SearchOutcome)>,
     pauses: Backoff,
     due: Instant,
-    /// Those whose fee recipients the last one was for: a new owner does not wait for the pause.
+    /// Owners covered by the last search. A new owner triggers a search without the pause.
     owners: BTreeSet<Address>,
-    /// The archive was read for a checkpoint that an earlier version took.
+    /// The archive was scanned for a checkpoint of an older version.
     has_listed: bool,
 }
 
-impl Seeking {
+impl BackgroundSearch {
     pub(super) fn new(timing: &Timing) -> Self {
         let pauses = Backoff::new(timing.backoff_most, timing.backoff_most.saturating_mul(LONGEST_PAUSE));
         Self { task: JoinSet::new(), pauses, due: Instant::now(), owners: BTreeSet::new(), has_listed: false }
     }
 
-    /// The next one is due after a pause, unless it is for other owners than this one.
+    /// Schedules the next search after a pause, which a new owner will cut short.
     pub(super) fn pause_after(&mut self, search: &Search) {
         (self.due, self.owners) = (Instant::now() + self.pauses.failed(), search.unproven_owners().collect());
     }
 }
 
-/// What came of a search.
-pub(super) struct Sought {
+/// A proof search result.
+pub(super) struct SearchOutcome {
     pub search: Search,
     /// Why proofs are still missing, and what to do.
     pub missing: Option<String>,
 }
 
-/// One search.
-pub(super) struct Seeker {
+pub(super) struct ProofFetcher {
     search: Search,
     operator: OperatorId,
     /// The newest block of the registry.
     last: BlockRef,
     rules: Arc<NetworkRules>,
-    folder: PathBuf,
+    dir: PathBuf,
     source: Option<Arc<dyn CheckpointSource>>,
     turns: [Duration; 3],
-    /// The execution clients are asked for what the sources lack.
+    /// Whether to ask execution clients for what sources lack.
     pub asks_clients: bool,
-    /// Receipts roots by block; none where the client lacks the header. **Bound**: the proofs that are missing, and [`USELESS_MOST`] a source.
+    /// Receipts roots by block; none where the client lacks the header. **Bound**: the proofs that are
+    /// missing, and [`USELESS_MOST`] a source.
     roots: BTreeMap<u64, Option<Root>>,
     /// The other clients on the registry's chain, once a header was missing.
     spares: Option<Vec<Arc<Client>>>,
-    /// What each source and the clients lacked.
+    /// Why each source or client failed.
     troubles: Vec<String>,
 }
 
-impl Seeker {
-    /// Finds what it can.
-    pub(super) async fn run(mut self, client: &Client) -> Sought {
+impl ProofFetcher {
+    /// Runs the search.
+    pub(super) async fn run(mut self, client: &Client) -> SearchOutcome {
         let before = self.search.clone();
         let asked = Box::pin(self.ask_all(client)).await;
         self.troubles.extend(asked.err().map(|error| error.to_string()));
-        // Headers were asked for by number.
+        // Check for a reorg meanwhile.
         let header = client.kept_header(self.last.number).await.ok().flatten();
         if header.is_none_or(|header| header.hash != self.last.hash) {
             self.troubles.push(format!("the execution client does not confirm block {}", self.last.number));
             self.search = before;
         }
-        let missing = (!self.search.is_done()).then(|| self.why());
-        Sought { search: self.search, missing }
+        let missing = (!self.search.is_done()).then(|| self.missing_reason());
+        SearchOutcome { search: self.search, missing }
     }
 
-    fn why(&self) -> String {
+    fn missing_reason(&self) -> String {
         if let Some((block, _)) = self.roots.iter().rfind(|(_, root)| root.is_none()) {
             return format!(
                 "the execution client lacks the header of block {block}: add a client that keeps all headers to execution.urls, enable its debug API (Besu has none there either), or let the audit run"
@@ -126,7 +130,7 @@ impl Seeker {
 
     async fn ask_all(&mut self, client: &Client) -> Result<(), ReadError> {
         self.ask_store(client).await?;
-        let file = self.folder.join(STREAM);
+        let file = self.dir.join(STREAM);
         let asked = self.ask_sources(client).await;
         let _absent = tokio::fs::remove_file(file).await;
         asked?;
@@ -139,12 +143,13 @@ impl Seeker {
         registrations.and(self.ask_clients(client, blocks, &head).await)
     }
 
-    /// What came with this checkpoint or an earlier one. It also has the fee recipients of owners that have come to us since.
+    /// Searches the proofs stored with this or an earlier checkpoint, which also cover owners that chose us
+    /// later.
     async fn ask_store(&mut self, client: &Client) -> Result<(), CallError> {
         if self.search.is_done() {
             return Ok(());
         }
-        let store = ProofStore::open(&self.folder, &self.rules);
+        let store = ProofStore::open(&self.dir, &self.rules);
         let kept = move || {
             let (blocks, unchecked) = (store.blocks(), store.unchecked());
             let checked = blocks.into_iter().rev().flat_map(move |block| store.of_block(block));
@@ -153,14 +158,14 @@ impl Seeker {
         self.read(client, kept).await.map(drop)
     }
 
-    /// Where the checkpoint says that the registrations without a proof are.
+    /// Blocks of the unproven registrations, according to the checkpoint.
     fn missing_blocks(&self) -> BTreeSet<u64> {
         self.search.receipts.unproven().map(|entry| entry.block).collect()
     }
 
-    /// In rounds: a slow source is left for the next, and has more time when the others have lacked proofs too.
+    /// Asks the sources in rounds: a slow source is deferred to the next round, which has a longer timeout.
     async fn ask_sources(&mut self, client: &Client) -> Result<(), CallError> {
-        let (Some(source), file) = (self.source.clone(), self.folder.join(STREAM)) else { return Ok(()) };
+        let (Some(source), file) = (self.source.clone(), self.dir.join(STREAM)) else { return Ok(()) };
         let (mut left, [.., longest]): (Vec<_>, _) =
             (source.names().into_iter().enumerate().collect(), self.turns);
         for turn in self.turns {
@@ -172,7 +177,7 @@ impl Seeker {
                 match timeout(turn, source.proofs(number, self.search.block(), self.operator, &file)).await {
                     Err(_) if turn < longest => left.push((number, name)),
                     Ok(Err(why)) => self.troubles.push(format!("{name}: {why}")),
-                    // What has come of the last attempt counts.
+                    // After the last timeout, use what came.
                     Ok(Ok(())) | Err(_) => self.read_source(client, &name, file.clone()).await?,
                 }
             }
@@ -191,12 +196,12 @@ impl Seeker {
         if !self.search.is_done() {
             self.troubles.push(format!("{name}: lacks some proofs"));
         }
-        let store = ProofStore::open(&self.folder, &self.rules);
-        keep(move || store.adopt(&file)).await;
+        let store = ProofStore::open(&self.dir, &self.rules);
+        store_or_warn(move || store.adopt(&file)).await;
         Ok(())
     }
 
-    /// Takes those of some proofs on disk that are of use, and returns how many of them were false.
+    /// Verifies and applies the useful proofs in a stream on disk; returns how many were invalid.
     async fn read<I: Iterator<Item = ReceiptProof>>(
         &mut self,
         client: &Client,
@@ -207,14 +212,14 @@ impl Seeker {
             let mut of_use = open().take_while(|_| !sender.is_closed()).filter(|proof| wanted.wants(proof));
             of_use.all(|proof| sender.blocking_send(proof).is_ok())
         });
-        let mut patience = USELESS_MOST.saturating_add(self.search.receipts.unproven().count());
+        let mut useless_left = USELESS_MOST.saturating_add(self.search.receipts.unproven().count());
         let mut refused = 0_usize;
-        while patience > 0
+        while useless_left > 0
             && let Some(proof) = proofs.recv().await
         {
             if self.search.wants(&proof) {
-                let verdict = self.take(client, proof).await?;
-                patience = patience.saturating_sub((verdict != Some(true)).into());
+                let verdict = self.verify_and_apply(client, proof).await?;
+                useless_left = useless_left.saturating_sub((verdict != Some(true)).into());
                 refused = refused.saturating_add((verdict == Some(false)).into());
             }
         }
@@ -242,18 +247,23 @@ impl Seeker {
         Ok(root)
     }
 
-    /// Whether a proof is true; `None` if the client cannot tell.
-    async fn take(&mut self, client: &Client, proof: ReceiptProof) -> Result<Option<bool>, CallError> {
+    /// Applies a proof if valid; `None` if it can't be checked.
+    async fn verify_and_apply(
+        &mut self,
+        client: &Client,
+        proof: ReceiptProof,
+    ) -> Result<Option<bool>, CallError> {
         let Some(root) = self.root(client, proof.block).await? else { return Ok(None) };
         let is_true = self.search.take(&proof, root);
         if is_true {
-            let store = ProofStore::open(&self.folder, &self.rules);
-            keep(move || store.put(&proof)).await;
+            let store = ProofStore::open(&self.dir, &self.rules);
+            store_or_warn(move || store.put(&proof)).await;
         }
         Ok(Some(is_true))
     }
 
-    /// From the newest block down. One that cannot be had says nothing of the others: anybody can make its receipts too large for a provider.
+    /// Requests receipts, newest block first. Continues after a failed block: anybody can make a block's
+    /// receipts too large for a provider.
     async fn ask_clients(
         &mut self,
         client: &Client,
@@ -271,7 +281,7 @@ impl Seeker {
                 Ok((_, proofs)) => {
                     for proof in proofs {
                         if self.search.wants(&proof) {
-                            self.take(client, proof).await?;
+                            self.verify_and_apply(client, proof).await?;
                         }
                     }
                 }
@@ -281,7 +291,8 @@ impl Seeker {
         outcome
     }
 
-    /// The blocks in which the owners last chose a recipient. A checkpoint does not name them, so the clients' index is asked.
+    /// Finds the blocks in which the owners last set a fee recipient. Checkpoints omit them, so the log index
+    /// is searched.
     async fn blocks_of_recipients(
         &mut self,
         client: &Client,
@@ -312,7 +323,8 @@ impl Seeker {
     }
 }
 
-/// A client that makes its headers from whole blocks has none for those whose bodies it has dropped, except in its `debug` API.
+/// Fetches a block's receipts root. Some clients serve headers of blocks with pruned bodies only through the
+/// `debug` API.
 pub(super) async fn receipts_root(client: &Client, block: u64) -> Result<Option<Root>, CallError> {
     if let Some(header) = client.kept_header(block).await? {
         return Ok(header.receipts_root());
@@ -325,8 +337,8 @@ pub(super) async fn receipts_root(client: &Client, block: u64) -> Result<Option<
     Ok(field.and_then(<[u8]>::first_chunk).map(|root| Root::new(*root)))
 }
 
-/// Keeps proofs for other nodes. No duty depends on that.
-async fn keep(store: impl FnOnce() -> std::io::Result<()> + Send + 'static) {
+/// Stores proofs for other nodes. No duty depends on it.
+async fn store_or_warn(store: impl FnOnce() -> std::io::Result<()> + Send + 'static) {
     if let Ok(Err(error)) = spawn_blocking(store).await {
         tracing::warn!(%error, "cannot store checkpoint proofs: check the data directory's disk");
     }
@@ -334,13 +346,13 @@ async fn keep(store: impl FnOnce() -> std::io::Result<()> + Send + 'static) {
 
 impl Follower {
     /// A search for a registry whose newest block is `last`.
-    pub(super) fn seeker(&self, search: Search, operator: OperatorId, last: BlockRef) -> Seeker {
-        Seeker {
+    pub(super) fn seeker(&self, search: Search, operator: OperatorId, last: BlockRef) -> ProofFetcher {
+        ProofFetcher {
             search,
             operator,
             last,
             rules: Arc::clone(&self.setup.rules),
-            folder: self.setup.folder.clone(),
+            dir: self.setup.dir.clone(),
             source: self.checkpoints.source(),
             turns: TURNS.map(|turn| self.timing.backoff_most.saturating_mul(turn)),
             asks_clients: true,
@@ -350,19 +362,19 @@ impl Follower {
         }
     }
 
-    /// A search for what the registry lacks now, and the digest of its checkpoint.
-    pub(super) fn next_seeker(&self) -> Option<(Root, Seeker)> {
+    /// Prepares a search for missing proofs; also returns the checkpoint digest.
+    pub(super) fn next_seeker(&self) -> Option<(Root, ProofFetcher)> {
         let keeper = self.keeper.as_ref()?;
         let (search, operator) = keeper.search()?;
         Some((keeper.basis()?.digest, self.seeker(search, operator, keeper.cursor()?)))
     }
 
-    /// At the head: takes what the last search has found, and begins the next when it is due.
+    /// At the head: applies the last proof search's result, and starts the next when due.
     pub(super) async fn seek_proofs(&mut self, client: &Client, time: u64) -> Result<()> {
         if !self.checkpoints.seeking.has_listed && self.keeper.as_ref().is_some_and(Keeper::lacks_listing) {
             let report = self.with_keeper(Keeper::list_from_archive).await?;
             self.checkpoints.seeking.has_listed = true;
-            self.note(&report);
+            self.record_report(&report);
         }
         let seeking = &mut self.checkpoints.seeking;
         if let Some(done) = seeking.task.try_join_next() {
@@ -391,26 +403,26 @@ impl Follower {
         self.checkpoints.seeking.task.spawn(async move {
             let sought = match clients.connect(place).await {
                 Ok(client) => seeker.run(&client).await,
-                Err(error) => Sought { search: seeker.search, missing: Some(error.to_string()) },
+                Err(error) => SearchOutcome { search: seeker.search, missing: Some(error.to_string()) },
             };
             (digest, sought)
         });
         Ok(())
     }
 
-    /// Arms what a search has proven. `time` is that of the cursor.
-    pub(super) async fn take_proofs(&mut self, digest: Root, sought: Sought, time: u64) -> Result<()> {
-        let Sought { search, missing } = sought;
+    /// Arms the shares a search proved; `time` is the cursor's.
+    pub(super) async fn take_proofs(&mut self, digest: Root, sought: SearchOutcome, time: u64) -> Result<()> {
+        let SearchOutcome { search, missing } = sought;
         let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search, time)).await?;
-        self.note(&report);
+        self.record_report(&report);
         if report.changed || missing != self.senders.status.borrow().proofs_missing {
-            self.tell_proofs(missing);
+            self.report_proofs(missing);
         }
         Ok(())
     }
 
-    /// Says how many shares are proven, and why the others wait.
-    pub(super) fn tell_proofs(&self, missing: Option<String>) {
+    /// Logs how many shares are proven, and why the others wait.
+    pub(super) fn report_proofs(&self, missing: Option<String>) {
         let proofs = self.keeper.as_ref().map(|keeper| keeper.set().proofs).unwrap_or_default();
         let ShareProofs { proven, waiting, unproven_recipients } = proofs;
         let fee_recipients = unproven_recipients.len();

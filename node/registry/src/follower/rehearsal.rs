@@ -1,4 +1,5 @@
-//! What a first start would make of a checkpoint. It is one: the same follower runs in a temporary directory, with a vault that holds no key.
+//! A dry run of a first start from a checkpoint: the real follower runs in a temporary directory, with a
+//! vault that holds no key.
 
 use std::sync::Arc;
 
@@ -8,7 +9,7 @@ use types::{Address, OperatorId, PublicKeyBytes, Root};
 use url::Url;
 
 use super::checkpoints::{CheckpointSource, NotTaken};
-use super::{Follower, Trouble, lost};
+use super::{FollowError, Follower, connection_error};
 use crate::error::RegistryError;
 use crate::follower::handle::{Registry, RegistryConfig};
 use crate::state::faults::ShareFault;
@@ -18,41 +19,41 @@ use crate::state::ports::{
 };
 use crate::state::set::ExitRequest;
 use crate::state::word::UnprovenShares;
-use crate::storage::firsts::Firsts;
+use crate::storage::firsts::FirstValidators;
 
-/// A checkpoint that a start would take, and our shares once the logs after it are read.
+/// The result of a checkpoint dry run: the checkpoint, and our shares after later logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rehearsed {
     /// Its block.
     pub block: BlockRef,
     /// Its digest.
     pub digest: Root,
-    /// Unix seconds of its block.
+    /// Block time, Unix seconds.
     pub time: u64,
-    /// Unix seconds of the newest block that gives us a share which would sign; `time` if none is newer.
+    /// Unix time of the newest block that gives us a share which would sign; `time` if none is newer.
     pub since: u64,
-    /// Ours, if it is registered.
+    /// Our id, if registered.
     pub operator: Option<OperatorId>,
     /// The validators whose share would sign.
     pub signing: Vec<PublicKeyBytes>,
-    /// Those whose share would not, and why.
+    /// Validators that would not, and why.
     pub not_signing: Vec<(PublicKeyBytes, ShareFault)>,
-    /// Ours that are liquidated. They are in neither list.
+    /// Our liquidated validators, in neither list.
     pub liquidated: usize,
-    /// Those of `signing` that need no trust.
+    /// How many of `signing` are proven.
     pub proven: usize,
     /// Owners whose fee recipient only the checkpoint names.
     pub unproven_recipients: Vec<Address>,
     /// Why proofs are missing, and what to do.
     pub lacking: Option<String>,
-    /// The shares were decrypted. Otherwise each is taken to be sound.
+    /// Whether shares were decrypted, rather than assumed valid.
     pub opened: bool,
 }
 
-/// Takes every ciphertext for sound.
-struct Unopened;
+/// Assumes all shares are valid.
+struct UncheckedOpener;
 
-impl ShareOpener for Unopened {
+impl ShareOpener for UncheckedOpener {
     fn check(
         &self,
         ciphertext: &[u8],
@@ -68,12 +69,12 @@ impl ShareOpener for Unopened {
 
 /// An empty signing history in memory. Secrets are dropped as they come.
 #[derive(Default)]
-struct Stage {
-    firsts: Mutex<Firsts>,
+struct DryRunArmer {
+    firsts: Mutex<FirstValidators>,
     since: Mutex<Option<u64>>,
 }
 
-impl Armer for Stage {
+impl Armer for DryRunArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         Ok(self.firsts.lock().claim(given))
     }
@@ -106,24 +107,24 @@ impl Armer for Stage {
     }
 }
 
-fn failed(why: impl std::fmt::Display) -> NotTaken {
+fn unconfirmed(why: impl std::fmt::Display) -> NotTaken {
     NotTaken::Unconfirmed(why.to_string())
 }
 
-fn not_taken(trouble: Trouble) -> NotTaken {
+fn not_taken(trouble: FollowError) -> NotTaken {
     match trouble {
-        Trouble::Fatal(error) => failed(error),
-        Trouble::Client(problem) => failed(problem),
-        Trouble::Internal(error) => failed(error),
-        Trouble::Elsewhere => failed("the execution clients changed"),
+        FollowError::Fatal(error) => unconfirmed(error),
+        FollowError::Client(problem) => unconfirmed(problem),
+        FollowError::Internal(error) => unconfirmed(error),
+        FollowError::SwitchClient => unconfirmed("the execution clients changed"),
     }
 }
 
-/// Fetches, confirms and proves a checkpoint, and reads the logs after it. All is kept in a new directory below `config.folder`, which is
-/// removed afterwards. Without an `opener` no share is decrypted.
+/// Fetches, confirms and proves a checkpoint, and reads the logs after it. Works in a new directory below
+/// `config.folder`, which is removed afterwards. Without an `opener` no share is decrypted.
 ///
 /// # Errors
-/// Why a start would not take it.
+/// Why a node would not load it.
 pub async fn rehearse(
     config: RegistryConfig,
     history_urls: &[Url],
@@ -131,18 +132,19 @@ pub async fn rehearse(
     source: Arc<dyn CheckpointSource>,
     unproven: UnprovenShares,
 ) -> Result<Rehearsed, NotTaken> {
-    let folder = tempfile::Builder::new().prefix("capstan-rehearsal-").tempdir_in(&config.folder);
-    let folder = folder.map_err(|error| failed(format!("no temporary directory (set TMPDIR): {error}")))?;
-    let config = RegistryConfig { folder: folder.path().to_owned(), ..config };
-    let (opened, stage) = (opener.is_some(), Arc::<Stage>::default());
-    let (opener, armer) = (opener.unwrap_or_else(|| Arc::new(Unopened)), Arc::<Stage>::clone(&stage));
+    let dir = tempfile::Builder::new().prefix("capstan-rehearsal-").tempdir_in(&config.folder);
+    let dir = dir.map_err(|error| unconfirmed(format!("no temporary directory (set TMPDIR): {error}")))?;
+    let config = RegistryConfig { folder: dir.path().to_owned(), ..config };
+    let (opened, stage) = (opener.is_some(), Arc::<DryRunArmer>::default());
+    let (opener, armer) =
+        (opener.unwrap_or_else(|| Arc::new(UncheckedOpener)), Arc::<DryRunArmer>::clone(&stage));
     let open = tokio::task::spawn_blocking(move || Registry::open(config, opener, armer));
-    let (registry, follower) = open.await.map_err(failed)?.map_err(failed)?;
+    let (registry, follower) = open.await.map_err(unconfirmed)?.map_err(unconfirmed)?;
     let mut follower = Box::new(follower.with_history_urls(history_urls).with_checkpoints(source, unproven));
     let time = Box::pin(follower.rehearse()).await?;
 
     let keeper = follower.keeper.as_ref().and_then(|keeper| Some((keeper.basis()?, keeper.set())));
-    let (basis, set) = keeper.ok_or_else(|| failed(RegistryError::Worker))?;
+    let (basis, set) = keeper.ok_or_else(|| unconfirmed(RegistryError::Worker))?;
     let own = set.validators().values().filter(|row| set.own_share(&row.key).is_some());
     let (liquidated, active): (Vec<_>, Vec<_>) = own.partition(|row| row.liquidated);
     let since = *stage.since.lock();
@@ -163,12 +165,12 @@ pub async fn rehearse(
 }
 
 impl Follower {
-    /// Goes as far as a start does before its first duty, and returns the time of the checkpoint's block.
+    /// Runs the startup steps up to the first duty, and returns the time of the checkpoint's block.
     async fn rehearse(&mut self) -> Result<u64, NotTaken> {
         let client = self.connect().await.map_err(not_taken)?.client;
         let time = self.attempt_checkpoint(&client, None).await.map_err(not_taken)??;
         let asked = self.keeper.as_ref().and_then(|keeper| keeper.lacks_proofs()).unwrap_or_default();
-        let head = client.head().await.map_err(|error| not_taken(lost(&client, &error)))?;
+        let head = client.head().await.map_err(|error| not_taken(connection_error(&client, &error)))?;
         let target = head.number().saturating_sub(self.setup.rules.follow_distance);
         while let Some(cursor) = self.cursor().filter(|cursor| cursor.number < target) {
             let step = self.step(&client, cursor.number.saturating_add(1), target, &head);

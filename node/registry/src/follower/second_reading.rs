@@ -1,9 +1,10 @@
-//! A second reading of the contract's history, beside the state in use.
+//! A resync: a second reading of the contract's history, beside the live state.
 //!
-//! Three things ask for one: a history that was read without being held against the headers, a chain that went another way
-//! further back than can be undone, and a registry that began from a snapshot ([`crate::storage::origin`]). In all of them the present state stays in use, with the
-//! duties there are, while the history is read from its first block into a database of its own (folder `registry.check`), and one commit takes over what came of it ([`Keeper::change_over`]).
-//! A restart goes on where it stopped. [`super::audit`] runs it, and [`super::survey`] may spare it receipts.
+//! It is needed for a history that was not verified against the headers, a reorg too deep to undo, and a
+//! registry restored from a snapshot ([`crate::storage::origin`]). In each case the live state and its duties
+//! continue, while the history is read from its first block into a separate database (directory
+//! `registry.check`); one commit then adopts the result ([`Keeper::change_over`]). A resync resumes after a
+//! restart. [`super::audit`] runs it, and [`super::survey`] may reduce the receipts it needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -18,43 +19,44 @@ use execution::{CallError, Client, Header};
 use types::PublicKeyBytes;
 use types::rules::NetworkRules;
 
-use super::survey::{Confirmed, Plan, Survey, needed};
+use super::survey::{Confirmed, Plan, Survey, receipt_query};
 use crate::error::RegistryError;
 use crate::keeper::fetch;
-use crate::keeper::proofs::Verdicts;
-use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
+use crate::keeper::proofs::SignatureCache;
+use crate::keeper::{Keeper, KeeperError, KeeperSetup, ResyncedState};
 use crate::state::ports::{ArmFailed, Armer, Arming, HistoryVersion, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 
-/// Blocks below the head that are left for the end: they may still be reorganised.
-pub(super) const LEFT_FOR_THE_END: u64 = 64;
-/// After this long whoever had a validator before is silent, whatever the network: eight epochs of the public ones.
-const LONG_SILENT: Duration = Duration::from_secs(8 * 32 * 12);
+/// Number of newest blocks that are read only at the end, as they may be reorged.
+pub(super) const REORG_MARGIN: u64 = 64;
+/// After this long, a validator's previous operators have stopped signing on any network: eight mainnet
+/// epochs.
+const HANDOVER_TIME: Duration = Duration::from_secs(8 * 32 * 12);
 
-fn folder(data: &Path) -> PathBuf {
+fn dir(data: &Path) -> PathBuf {
     data.join("registry.check")
 }
 
-/// Why a second reading does not go on.
+/// Why a resync was interrupted.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SecondError {
+pub(crate) enum ResyncError {
     #[error(transparent)]
     Read(#[from] ReadError),
     #[error(transparent)]
     Keeper(#[from] KeeperError),
     #[error("cannot write to the directory registry.check: {0}")]
-    Folder(std::io::Error),
+    Directory(std::io::Error),
     #[error("background registry sync worker exited unexpectedly")]
     Worker,
 }
 
-impl From<CallError> for SecondError {
+impl From<CallError> for ResyncError {
     fn from(error: CallError) -> Self {
         Self::Read(error.into())
     }
 }
 
-/// Remembers since when shares are ours, and arms none. Whose they are is noted in the vault as with any reading.
+/// Records since when shares are ours, but arms none. Each share's validator is still recorded in the vault.
 struct DeferredArmer {
     vault: Arc<dyn Armer>,
     since: Mutex<BTreeMap<PublicKeyBytes, u64>>,
@@ -96,32 +98,32 @@ impl Armer for DeferredArmer {
     }
 }
 
-/// The second reading, as far as it is.
-pub(crate) struct SecondReading {
+/// A resync of the contract history.
+pub(crate) struct Resync {
     setup: KeeperSetup,
-    /// All but so many of the newest blocks are read from the clients' index, as on any first start: duties wait for it. Whoever changes over to this reads
-    /// once more.
+    /// If set, only this many newest blocks are verified; the rest come from the log index, as on a first
+    /// start, as duties are waiting. Another resync must follow.
     proven_last: Option<u64>,
     aside: Arc<DeferredArmer>,
     keeper: Option<Keeper>,
-    /// Blocks of which a client had left logs out of its answer, since they were told.
+    /// Blocks whose logs a client omitted, counted since the last `take_holes`.
     holes: u64,
-    /// Without one it is read whole.
+    /// `None` means a full read.
     plan: Option<Plan>,
-    /// While the plan is made.
+    /// Makes the plan.
     survey: Option<Box<Survey>>,
     writing: Arc<tokio::sync::Mutex<()>>,
 }
 
-impl SecondReading {
-    /// Opens the one that was begun, or begins one. Blocks.
+impl Resync {
+    /// Resumes the stored resync, or starts one. Blocking.
     pub(crate) fn open(setup: &KeeperSetup, proven_last: Option<u64>) -> Result<Self, RegistryError> {
         let aside = Arc::new(DeferredArmer { vault: Arc::clone(&setup.armer), since: Mutex::default() });
         let armer: Arc<dyn Armer> = Arc::<DeferredArmer>::clone(&aside);
-        // Duties come first, if there are any.
+        // One thread if duties are running.
         let threads = if proven_last.is_some() { setup.threads } else { 1 };
-        let setup = KeeperSetup { folder: folder(&setup.folder), armer, threads, ..setup.clone() };
-        let (keeper, plan) = match (Keeper::open(&setup), Plan::load(&setup.folder)) {
+        let setup = KeeperSetup { dir: dir(&setup.dir), armer, threads, ..setup.clone() };
+        let (keeper, plan) = match (Keeper::open(&setup), Plan::load(&setup.dir)) {
             (Ok(keeper), Ok(plan))
                 if keeper.knows_firsts() && (keeper.is_proven() || proven_last.is_some()) =>
             {
@@ -132,9 +134,9 @@ impl SecondReading {
                     tracing::warn!(%error, "restarting the background registry sync");
                 }
                 drop(unusable);
-                remove(&setup.folder);
+                remove(&setup.dir);
                 let keeper = Keeper::open(&setup)?;
-                // What could not be removed may have been read by a plan that is lost.
+                // Data that could not be removed may come from a plan that is lost.
                 if keeper.cursor().is_some() {
                     return Err(RegistryError::Worker);
                 }
@@ -145,8 +147,8 @@ impl SecondReading {
         Ok(Self { setup, proven_last, aside, keeper, holes: 0, plan, survey: None, writing })
     }
 
-    /// The same, without verifying again what another reading has.
-    pub(crate) fn knowing(mut self, verdicts: Option<Arc<Verdicts>>) -> Self {
+    /// Reuses signature checks already made by another sync.
+    pub(crate) fn with_signature_cache(mut self, verdicts: Option<Arc<SignatureCache>>) -> Self {
         if let Some((keeper, verdicts)) = self.keeper.as_mut().zip(verdicts) {
             keeper.verdicts = verdicts;
         }
@@ -159,21 +161,21 @@ impl SecondReading {
         self.keeper.as_mut().unwrap().break_disk();
     }
 
-    /// Forgets a second reading that nobody needs any more. Blocks.
+    /// Deletes a resync that is no longer needed. Blocking.
     pub(crate) fn discard(data: &Path) {
-        remove(&folder(data));
+        remove(&dir(data));
     }
 
     pub(crate) fn cursor(&self) -> Option<BlockRef> {
         self.keeper.as_ref().and_then(Keeper::cursor)
     }
 
-    /// How many blocks of which a client had left logs out of its answer were found since this was asked last.
+    /// Returns and resets the count of blocks for which an execution client omitted logs from its response.
     pub(crate) const fn take_holes(&mut self) -> u64 {
         std::mem::replace(&mut self.holes, 0)
     }
 
-    /// The first block that is not read.
+    /// The next block to be read.
     pub(super) fn next_block(&self) -> u64 {
         self.cursor().map_or(self.setup.rules.deploy_block, |cursor| cursor.number.saturating_add(1))
     }
@@ -182,7 +184,7 @@ impl SecondReading {
         self.plan.as_ref()?.confirmed.as_ref()
     }
 
-    /// Up to which block receipts are read only for what the contract's views do not prove.
+    /// Up to this block, receipts are read only for what the contract's views cannot prove.
     pub(super) fn narrow_until(&self) -> Option<u64> {
         self.confirmed().map(|confirmed| confirmed.narrow_until)
     }
@@ -192,17 +194,17 @@ impl SecondReading {
         self.plan.as_ref().is_some_and(|plan| plan.has_hole)
     }
 
-    /// The same of one that is not open. Blocks.
+    /// `has_hole` of a closed resync. Blocking.
     pub(super) fn has_found_hole(data: &Path) -> bool {
-        Plan::load(&folder(data)).ok().flatten().is_some_and(|plan| plan.has_hole)
+        Plan::load(&dir(data)).ok().flatten().is_some_and(|plan| plan.has_hole)
     }
 
-    /// Who holds this lock may drop the future of [`Self::read`], and call it again.
+    /// While this lock is held, [`Self::read`] can be cancelled and called again.
     pub(super) fn writing(&self) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(&self.writing)
     }
 
-    /// Connects to the client at a place, if it serves our chain.
+    /// Connects to a client by index, and checks its chain id.
     pub(super) async fn connect(
         clients: &Clients,
         place: usize,
@@ -216,23 +218,23 @@ impl SecondReading {
         Ok(client)
     }
 
-    /// Reads everything but the newest blocks from one client; false if it stops early, at its first hole or to begin anew. Given `whole_last`, a
-    /// reading that has not begun asks the contract's views about all but so many blocks.
+    /// Reads all but the newest blocks from one client; `false` if it stops early, at the first index gap or
+    /// to restart. With `whole_last`, a new resync uses the contract's views for all but that many blocks.
     pub(super) async fn read(
         &mut self,
         clients: &Clients,
         place: usize,
         whole_last: Option<u64>,
         progress: impl Fn(&mut Self) + Send + Sync,
-    ) -> Result<bool, SecondError> {
+    ) -> Result<bool, ResyncError> {
         let rules = Arc::clone(&self.setup.rules);
         let client = Self::connect(clients, place, &rules).await?;
-        let left = rules.follow_distance.max(LEFT_FOR_THE_END);
+        let left = rules.follow_distance.max(REORG_MARGIN);
         if let Some(block) = self.confirmed().map(|confirmed| (confirmed.block, confirmed.block_hash))
             && client.kept_header(block.0).await?.is_some_and(|header| header.hash != block.1)
         {
-            // The contract was asked on another branch.
-            self.begin_anew(None).await?;
+            // The views were read on another branch.
+            self.restart(None).await?;
         }
         if let Some(whole_last) = whole_last.filter(|_| self.plan.is_none() && self.cursor().is_none()) {
             self.make_plan(&client, whole_last.max(left)).await?;
@@ -251,7 +253,7 @@ impl SecondReading {
         }
     }
 
-    async fn make_plan(&mut self, client: &Client, whole_last: u64) -> Result<(), SecondError> {
+    async fn make_plan(&mut self, client: &Client, whole_last: u64) -> Result<(), ResyncError> {
         let narrow_until = client.head().await?.number().checked_sub(whole_last);
         let Some(narrow_until) = narrow_until.filter(|block| *block >= self.next_block()) else {
             return Ok(());
@@ -259,99 +261,106 @@ impl SecondReading {
         let survey = self.survey.get_or_insert_with(|| Box::new(Survey::new(narrow_until)));
         let confirmed = survey.run(client, &self.setup.rules).await?;
         self.survey = None;
-        self.keep_plan(Plan { confirmed, has_hole: false }).await
+        self.store_plan(Plan { confirmed, has_hole: false }).await
     }
 
-    /// It is on disk before a block is read by it.
-    async fn keep_plan(&mut self, plan: Plan) -> Result<(), SecondError> {
-        let (_writing, folder) = (self.writing().lock_owned().await, self.setup.folder.clone());
-        let stored = tokio::task::spawn_blocking(move || plan.store(&folder).map(|()| plan)).await;
-        self.plan = Some(stored.map_err(|_| SecondError::Worker)?.map_err(SecondError::Folder)?);
+    /// Stores the plan; needed before using it.
+    async fn store_plan(&mut self, plan: Plan) -> Result<(), ResyncError> {
+        let (_writing, dir) = (self.writing().lock_owned().await, self.setup.dir.clone());
+        let stored = tokio::task::spawn_blocking(move || plan.store(&dir).map(|()| plan)).await;
+        self.plan = Some(stored.map_err(|_| ResyncError::Worker)?.map_err(ResyncError::Directory)?);
         Ok(())
     }
 
-    /// Reads the blocks up to `last`, which must be that of the state in use or of the head it changes over to.
+    /// Reads up to block `last`, which must be the live state's cursor or the new branch's target.
     pub(crate) async fn finish(
         &mut self,
         client: &Client,
         last: u64,
         head: &Header,
-    ) -> Result<(), SecondError> {
+    ) -> Result<(), ResyncError> {
         while Box::pin(self.step(client, last, head)).await? {}
         Ok(())
     }
 
-    /// Reads the next blocks; false when there are none up to `last`.
-    async fn step(&mut self, client: &Client, last: u64, head: &Header) -> Result<bool, SecondError> {
+    /// Reads the next range; `false` if `last` was already reached.
+    async fn step(&mut self, client: &Client, last: u64, head: &Header) -> Result<bool, ResyncError> {
         let (cursor, first) = (self.cursor(), self.next_block());
         if first > last {
             return Ok(false);
         }
-        // What came of the block that is to be remembered is seen at the end of a range.
+        // End the range at the milestone block: digests are recorded only at range ends.
         let last = self.setup.milestone.filter(|block| (first..=last).contains(block)).unwrap_or(last);
         let unproven = self.proven_last.and_then(|count| head.number().checked_sub(count));
         let contract = self.setup.rules.contract;
         let narrow_until = self.narrow_until().filter(|until| first <= *until);
         let found = match narrow_until {
             Some(until) => {
-                fetch::narrowly(client, &needed(contract), cursor, first..=last.min(until), head).await
+                fetch::range_with_partial_proof(
+                    client,
+                    &receipt_query(contract),
+                    cursor,
+                    first..=last.min(until),
+                    head,
+                )
+                .await
             }
             None => fetch::range(client, contract, cursor, first..=last, unproven, head).await,
         };
         let range = match found {
             Ok(range) => range,
-            Err(ReadError::Reorganised) => return self.go_back(client).await.map(|()| true),
+            Err(ReadError::Reorganised) => return self.roll_back_to_ancestor(client).await.map(|()| true),
             Err(error) => return Err(error.into()),
         };
         let (has_hole, numbers) = (self.has_hole() || range.holes > 0, first..=range.end.number);
         if narrow_until
             .and(self.confirmed())
-            .is_some_and(|confirmed| !confirmed.has_same(&numbers, &range.blocks))
+            .is_some_and(|confirmed| !confirmed.has_same_events(&numbers, &range.blocks))
         {
             tracing::warn!(
                 first,
                 last = range.end.number,
                 "the execution client's log index is incomplete: verifying registry history again, with receipts for every event"
             );
-            return self.begin_anew(Some(Plan { confirmed: None, has_hole })).await.map(|()| true);
+            return self.restart(Some(Plan { confirmed: None, has_hole })).await.map(|()| true);
         }
         if has_hole && !self.has_hole() {
             let confirmed = self.confirmed().cloned();
-            self.keep_plan(Plan { confirmed, has_hole }).await?;
+            self.store_plan(Plan { confirmed, has_hole }).await?;
         }
         self.holes = self.holes.saturating_add(u64::try_from(range.holes).unwrap_or(u64::MAX));
         self.with_keeper(move |keeper| keeper.apply(&range).map(drop)).await?;
         Ok(true)
     }
 
-    /// Goes back to a block of this client's chain, or begins anew.
-    async fn go_back(&mut self, client: &Client) -> Result<(), SecondError> {
+    /// Rolls back to a block in this client's chain, or restarts.
+    async fn roll_back_to_ancestor(&mut self, client: &Client) -> Result<(), ResyncError> {
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
         let block = client.newest_of(&known).await?.map(|header| header.block());
-        // What the contract said of a block that is gone proves nothing.
+        // Views read at a block that was reorged away prove nothing.
         let asked_at = self.confirmed().map(|confirmed| confirmed.block);
         match block.filter(|block| Some(block.number) >= asked_at || Some(*block) == self.cursor()) {
             Some(block) => self.with_keeper(move |keeper| keeper.roll_back(block).map(drop)).await,
-            None => self.begin_anew(None).await,
+            None => self.restart(None).await,
         }
     }
 
-    /// Forgets all that was read.
-    async fn begin_anew(&mut self, plan: Option<Plan>) -> Result<(), SecondError> {
+    /// Restarts the resync.
+    async fn restart(&mut self, plan: Option<Plan>) -> Result<(), ResyncError> {
         let _writing = self.writing().lock_owned().await;
         let (setup, keeper) = (self.setup.clone(), self.keeper.take());
         let anew = tokio::task::spawn_blocking(move || {
             let verdicts = keeper.map(|keeper| Arc::clone(&keeper.verdicts)).unwrap_or_default();
-            remove(&setup.folder);
+            remove(&setup.dir);
             let mut keeper = Keeper::open(&setup).map_err(KeeperError::Registry)?;
             keeper.verdicts = verdicts;
             if keeper.cursor().is_some() {
-                return Err(SecondError::Folder(std::io::ErrorKind::DirectoryNotEmpty.into()));
+                return Err(ResyncError::Directory(std::io::ErrorKind::DirectoryNotEmpty.into()));
             }
-            plan.iter().try_for_each(|plan| plan.store(&setup.folder)).map_err(SecondError::Folder)?;
+            plan.iter().try_for_each(|plan| plan.store(&setup.dir)).map_err(ResyncError::Directory)?;
             Ok((keeper, plan))
         });
-        let (keeper, plan) = anew.await.map_err(|_| SecondError::Worker)??;
+        let (keeper, plan) = anew.await.map_err(|_| ResyncError::Worker)??;
         self.aside.since.lock().clear();
         (self.keeper, self.plan) = (Some(keeper), plan);
         Ok(())
@@ -360,40 +369,45 @@ impl SecondReading {
     async fn with_keeper(
         &mut self,
         work: impl FnOnce(&mut Keeper) -> Result<(), KeeperError> + Send + 'static,
-    ) -> Result<(), SecondError> {
+    ) -> Result<(), ResyncError> {
         let _writing = self.writing().lock_owned().await;
-        let mut keeper = self.keeper.take().ok_or(SecondError::Worker)?;
+        let mut keeper = self.keeper.take().ok_or(ResyncError::Worker)?;
         let done = tokio::task::spawn_blocking(move || {
             let answer = work(&mut keeper);
             (keeper, answer)
         });
-        let (keeper, answer) = done.await.map_err(|_| SecondError::Worker)?;
+        let (keeper, answer) = done.await.map_err(|_| ResyncError::Worker)?;
         self.keeper = Some(keeper);
         Ok(answer?)
     }
 
-    /// What the state in use changes over to. On another branch than before (`newest` is the time of its newest block), shares that were given to us lately are
-    /// armed anew: who had the validator before may not be silent yet.
-    pub(crate) fn other(&self, newest: Option<u64>) -> Option<Other<'_>> {
+    /// The state to switch to. After a reorg (`newest` is the time of the new branch's head), recently
+    /// assigned shares are rearmed, because the validator's previous operators may still be signing.
+    pub(crate) fn resynced_state(&self, newest: Option<u64>) -> Option<ResyncedState<'_>> {
         let (keeper, since) = (self.keeper.as_ref()?, self.aside.since.lock().clone());
         let again = newest.map_or_else(BTreeSet::new, |newest| {
-            let lately = newest.saturating_sub(LONG_SILENT.as_secs());
+            let lately = newest.saturating_sub(HANDOVER_TIME.as_secs());
             // After a restart the time is not known.
             let is_late =
                 |validator: &PublicKeyBytes| since.get(validator).is_none_or(|time| *time >= lately);
             keeper.ours().iter().map(|place| place.validator).filter(is_late).collect()
         });
-        Some(Other { keeper, since, again, exact_from: self.confirmed().map(|confirmed| confirmed.block) })
+        Some(ResyncedState {
+            keeper,
+            since,
+            again,
+            exact_from: self.confirmed().map(|confirmed| confirmed.block),
+        })
     }
 }
 
-fn remove(folder: &Path) {
-    // By another name first: a crash must not leave a database without its plan.
-    let gone = folder.with_added_extension("old");
+fn remove(dir: &Path) {
+    // Rename first: a crash must not leave a database without its plan.
+    let gone = dir.with_added_extension("old");
     let _absent = std::fs::remove_dir_all(&gone);
-    match std::fs::rename(folder, &gone).and_then(|()| std::fs::remove_dir_all(&gone)) {
+    match std::fs::rename(dir, &gone).and_then(|()| std::fs::remove_dir_all(&gone)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            tracing::warn!(folder = %folder.display(), %error, "an unused directory could not be removed");
+            tracing::warn!(folder = %dir.display(), %error, "an unused directory could not be removed");
         }
         _ => {}
     }

@@ -21,23 +21,23 @@ pub enum Problem {
     /// A call failed.
     #[error("execution client {url}: {reason}")]
     Unreachable {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
-        /// What happened.
+        /// The failure.
         reason: String,
     },
-    /// It is catching up itself.
+    /// Client is still syncing.
     #[error("execution client {url} is {}", if *.behind == 0 { Syncing::Untold } else { Syncing::Behind(*.behind) })]
     ClientSyncing {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
-        /// Blocks; 0 if it does not tell.
+        /// Blocks behind; 0 if unknown.
         behind: u64,
     },
-    /// Its head is below what was read before.
+    /// The client's head is below our cursor.
     #[error("execution client {url} is behind: its head is block {head}, and block {read} is needed")]
     ClientBehind {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
         /// Its head.
         head: u64,
@@ -50,34 +50,34 @@ pub enum Problem {
          the chain has stalled"
     )]
     HeadStale {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
         /// Age of its head.
         age_seconds: u64,
     },
-    /// Answers that contradict each other.
+    /// A client's responses conflict.
     #[error("execution client {url} returned inconsistent data: {reason}")]
     Inconsistent {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
-        /// What does not fit.
+        /// The inconsistency.
         reason: String,
     },
-    /// It serves another chain now, or pruned what the contract said.
+    /// The client serves another chain now, or pruned needed logs.
     #[error("execution client {url} is not used: {reason}")]
     NotUsable {
-        /// Without credentials.
+        /// Credential-free URL.
         url: String,
         /// Why.
         reason: String,
     },
-    /// Blocks of the past are being read.
+    /// The history is being synced.
     #[error("syncing registry history")]
     Syncing,
-    /// The registry began from a snapshot, which nothing is signed by.
+    /// Restored from a snapshot; nothing is signed until verified.
     #[error("syncing registry history: nothing is signed until the snapshot is verified")]
     FromSnapshot,
-    /// The logs cannot be had, and neither can a checkpoint.
+    /// Neither the logs nor a checkpoint are available.
     #[error("no checkpoint was loaded: {reason}")]
     Checkpoint {
         /// Why.
@@ -91,40 +91,42 @@ pub enum Problem {
     },
 }
 
-/// How complete what was read is.
+/// History verification status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Completeness {
-    /// Up to this block no event is missing that the state depends on: by the headers, or by them and the contract's views. `None` while that
-    /// holds for no block.
+    /// Up to this block no event that the state depends on is missing, as proven by headers, or by headers
+    /// and the contract's views. `None` if none is proven.
     pub proven: Option<u64>,
-    /// Blocks since the process began whose events an execution client had left out of an answer; they were read from the block itself.
+    /// Blocks since startup for which an execution client omitted events, which were then read from the block
+    /// itself.
     pub holes: u64,
-    /// Times since the process began that something was found missing in what had been stored, and put right.
+    /// How often since startup a resync found the stored state wrong and repaired it.
     pub repaired: u64,
-    /// The snapshot that this registry began from, and what the chain says of it.
+    /// The snapshot the registry was restored from, and whether it proved right.
     pub origin: Option<Origin>,
-    /// The checkpoint that this registry was last taken from, and what the audit says of it.
+    /// The checkpoint that the registry was last loaded from, and the audit's result.
     pub checkpoint: Option<Basis>,
-    /// The second reading of the history, while one is needed.
+    /// Progress of the history resync, while one is needed.
     pub audit: Option<Audit>,
-    /// That reading has found a hole in a log index, and the registry in use was read from such an index.
+    /// The resync found a gap in a log index, and the live registry was read from such an index.
     pub lacks_logs: bool,
-    /// A registration that names our operator was skipped for its nonce or an unknown operator, and it is not proven yet that no log is missing.
+    /// A registration that names our operator was skipped for its nonce or an unknown operator, and it is not
+    /// proven yet that no log is missing.
     pub doubts_registration: bool,
 }
 
 types::named_enum! {
-    /// Whether a second reading of the history runs.
+    /// Whether a resync of the history is running.
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     pub enum AuditState {
-        /// At its pace.
+        /// Throttled.
         #[default]
         Running => "running",
-        /// As fast as it can: duties wait for it, or the registry in use has a hole.
+        /// Unthrottled: duties wait for it, or the live registry lacks events.
         Unpaced => "unpaced",
         /// The operator has turned it off.
         Off => "off",
-        /// It needs a hosted client, and the operator has not asked for that.
+        /// It needs a hosted client, and the operator has not opted in.
         Unasked => "unasked",
         /// No client has the old blocks.
         NoHistory => "no_history",
@@ -132,63 +134,66 @@ types::named_enum! {
 }
 
 impl AuditState {
-    /// Whether only the setting keeps it from running.
+    /// Whether only the setting blocks the resync.
     #[must_use]
     pub const fn is_withheld(self) -> bool {
         matches!(self, Self::Off | Self::Unasked)
     }
 }
 
-/// A second reading of the history: the proof after a first start, or the audit of a checkpoint.
+/// Progress of a history resync: the verification after a first start, or a checkpoint's audit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Audit {
     /// Whether it runs.
     pub state: AuditState,
-    /// Its pace in requests, if it has one.
+    /// Request rate limit, if there is one.
     pub per_second: Option<NonZeroU32>,
-    /// The last block that it has read in this process.
+    /// The last block resynced in this process.
     pub read: Option<u64>,
-    /// What the rest takes, by a sample.
+    /// Estimated remaining cost.
     pub left: Option<Cost>,
 }
 
 impl Audit {
-    /// How long the rest takes at its pace, if the clients keep up.
+    /// Estimated seconds left at the rate limit, at best.
     #[must_use]
     pub fn seconds(&self) -> Option<u64> {
         Some(self.left?.requests.div_ceil(self.per_second?.get().into()))
     }
 }
 
-/// The blocks between the last one that is applied and the head. They may still be reorganised, so nothing of them is stored or applied.
+/// Summary of the blocks between the last applied block and the head. They may still be reorged, so they are
+/// neither stored nor applied.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tip {
-    /// When the newest of them was made, in Unix seconds.
+    /// Time of the tip's newest block, in Unix seconds.
     pub block_time: u64,
-    /// Our validators that they remove or liquidate, or all if they remove our operator; also those that left before and are still armed.
+    /// Our validators that the tip removes or liquidates (all, if it removes our operator), and any that left
+    /// but are still armed.
     pub leaving: BTreeSet<PublicKeyBytes>,
-    /// The fee recipients that owners of our validators set in them, as owner and recipient. Another operator may use one before this one does.
+    /// Fee recipients set in the tip by our validators' owners, as (owner, recipient). Another operator may
+    /// use one before this node does.
     pub recipients: BTreeSet<(Address, Address)>,
 }
 
-/// A snapshot of how the registry is.
+/// The registry's current status.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RegistryStatus {
-    /// Everything up to here is applied. `None` before the first block.
+    /// The last fully applied block. `None` before the first block.
     pub block: Option<BlockRef>,
-    /// When that block was made, in Unix seconds: what the contract said later is not known. `None` until the contract was read to its
-    /// head in this process.
+    /// Timestamp of `block`, in Unix seconds; later contract events are unknown. `None` until this process
+    /// has synced to the head.
     pub block_time: Option<u64>,
-    /// What was read after `block`, without a gap. `None` when nothing was.
+    /// Consecutive blocks read after `block`; `None` if none were.
     pub tip: Option<Arc<Tip>>,
     /// The number of the tip's last block.
     pub tip_block: Option<u64>,
-    /// The validators, of any operators, that came from others by `block`. Only the newest events are kept, so a move may be missing that is
-    /// older than those or than the checkpoint.
+    /// Validators, of any operator, that have moved from other operators as of `block`. Moves older than the
+    /// retained events or the checkpoint may be missing.
     pub moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     /// The execution client's head, as last seen.
     pub head_block: Option<u64>,
-    /// Digest of the state at `block`; computed once the history was read.
+    /// Digest of the state at `block`; computed once history is synced.
     pub digest: Option<Root>,
     /// The client in use, without credentials.
     pub endpoint: Option<String>,
@@ -196,7 +201,7 @@ pub struct RegistryStatus {
     pub skipped: u64,
     /// Why proofs of our shares or of their fee recipients are missing, and what to do.
     pub proofs_missing: Option<String>,
-    /// What is wrong; `None` when the registry follows the head.
+    /// The current problem; `None` while following the head.
     pub problem: Option<Problem>,
 }
 

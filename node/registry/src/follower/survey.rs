@@ -1,8 +1,11 @@
-//! Before a long history is proven: what the contract's views can prove of it, so that receipts are read only for the rest.
+//! Before a long history is verified, proves what it can with the contract's views, so that fewer
+//! receipts are read.
 //!
-//! All events are taken from the client's index and held against the contract ([`super::confirm`]). If nothing differs, an event can be missing only
-//! if a later one has undone it, or if the contract keeps nothing of it. That matters for registrations, which carry nonces and shares, and for fee
-//! recipients ([`needed`]). The second reading looks for those in the receipts, and must find the same events as the survey in every block.
+//! All events are taken from the client's log index and checked against the contract ([`super::confirm`]). If
+//! nothing differs, an event can be missing only if a later one undid it, or if the contract stores nothing
+//! of it. That matters for registrations, which carry nonces and shares, and for fee recipients
+//! ([`receipt_query`]). The resync looks for those in the receipts, and must find the same events as the
+//! survey in every block.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -16,112 +19,113 @@ use serde::{Deserialize, Serialize};
 use types::rules::NetworkRules;
 use types::{Address, Root};
 
-use super::confirm::{Contract, Unconfirmed};
-use crate::keeper::book::{Book, Untrue};
+use super::confirm::{ConfirmError, Contract};
+use crate::keeper::book::{ExpectedState, Mismatch};
 use crate::keeper::{EventBlock, Range, fetch};
 
-/// In the folder of a second reading.
+/// In the resync's directory.
 const FILE: &str = "plan.json";
-/// Blocks with events that are remembered, in 32 MB. A longer history is read whole.
+/// Limit on tracked blocks with events (32 MB). A longer history is read in full.
 const BLOCKS_MOST: usize = 2_000_000;
-/// How often the contract's answers may break off before the history is read whole.
+/// Failed attempts to query the contract before the history is read in full.
 const ATTEMPTS: u8 = 3;
 
-/// The events whose absence no view shows.
-pub(super) fn needed(contract: Address) -> Query {
+/// Events whose absence views can't show.
+pub(super) fn receipt_query(contract: Address) -> Query {
     let kinds = ["ValidatorAdded", "FeeRecipientAddressUpdated"].map(contracts_abi::topic);
     // No topics at all would mean any.
     Query { contract, topics: vec![kinds.into_iter().collect::<Option<_>>().unwrap_or_default()] }
 }
 
-/// How a second reading reads, across restarts.
+/// A resync's plan, kept across restarts.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Plan {
-    /// Without it, every block that may have a log of the contract is read whole.
+    /// If `None`, every block that may have a contract log is read in full.
     pub confirmed: Option<Confirmed>,
     /// Receipts had an event that the index lacked.
     pub has_hole: bool,
 }
 
 impl Plan {
-    /// That of the second reading in this folder, if it has one. Blocks.
-    pub(super) fn load(folder: &Path) -> io::Result<Option<Self>> {
-        match std::fs::read(folder.join(FILE)) {
+    /// Loads the resync plan in `dir`, if there is one. Blocking.
+    pub(super) fn load(dir: &Path) -> io::Result<Option<Self>> {
+        match std::fs::read(dir.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
         }
     }
 
-    /// Blocks.
-    pub(super) fn store(&self, folder: &Path) -> io::Result<()> {
-        common::files::replace(&folder.join(FILE), &serde_json::to_vec(self)?)
+    pub(super) fn store(&self, dir: &Path) -> io::Result<()> {
+        common::files::replace(&dir.join(FILE), &serde_json::to_vec(self)?)
     }
 }
 
-/// A history from the index with which the contract agrees.
+/// A history from the log index that the contract confirms.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Confirmed {
     /// The block at which the contract was asked.
     pub block: u64,
     pub block_hash: Root,
-    /// Later blocks are read whole.
+    /// Later blocks are read fully.
     pub narrow_until: u64,
-    /// The blocks up to there that have events, and how many.
+    /// Event counts by block, up to `narrow_until`.
     events: Vec<(u64, usize)>,
 }
 
-fn counted(block: &EventBlock) -> (u64, usize) {
+fn event_count(block: &EventBlock) -> (u64, usize) {
     (block.block.number, block.events.len())
 }
 
 impl Confirmed {
     /// Whether these blocks have the events that were confirmed.
-    pub(super) fn has_same(&self, numbers: &RangeInclusive<u64>, blocks: &[EventBlock]) -> bool {
+    pub(super) fn has_same_events(&self, numbers: &RangeInclusive<u64>, blocks: &[EventBlock]) -> bool {
         let before = self.events.partition_point(|(number, _)| number < numbers.start());
         let listed = self.events.iter().skip(before).take_while(|(number, _)| numbers.contains(number));
-        listed.copied().eq(blocks.iter().map(counted))
+        listed.copied().eq(blocks.iter().map(event_count))
     }
 }
 
 /// Why the views prove nothing.
-enum Stop {
+enum SurveyError {
     Doubt(String),
     Read(ReadError),
 }
 
-impl From<ReadError> for Stop {
+impl From<ReadError> for SurveyError {
     fn from(error: ReadError) -> Self {
         Self::Read(error)
     }
 }
 
-impl From<CallError> for Stop {
+impl From<CallError> for SurveyError {
     fn from(error: CallError) -> Self {
         Self::Read(error.into())
     }
 }
 
-/// The history from the index, as far as it is read.
+/// Checks the log index against the contract.
 pub(super) struct Survey {
     narrow_until: u64,
     cursor: Option<BlockRef>,
-    book: Book,
-    /// The newest operator: ids are given out in order.
+    book: ExpectedState,
+    /// The newest operator id; ids are sequential.
     operator: u64,
-    /// Clusters whose last such event is a liquidation. A checkpoint's rows follow these events, and not the tuples.
+    /// Clusters liquidated and not reactivated, by events. A checkpoint's rows follow these events, not the
+    /// tuples.
     liquidated: BTreeSet<(Address, Vec<u64>)>,
     events: Vec<(u64, usize)>,
     attempts: u8,
 }
 
 impl Survey {
-    /// The blocks after `narrow_until` are read whole, also by the survey.
+    /// Blocks after `narrow_until` are read in full, even by the survey.
     pub(super) fn new(narrow_until: u64) -> Self {
         let (book, liquidated, events) = Default::default();
         Self { narrow_until, cursor: None, book, operator: 0, liquidated, events, attempts: 0 }
     }
 
-    /// Goes on to its end; `None` if the views prove nothing here. After an error, or when it was dropped, it can be called again.
+    /// Runs the survey; `None` if the views prove nothing here. Can be resumed after an error or a
+    /// cancellation.
     pub(super) async fn run(
         &mut self,
         client: &Client,
@@ -135,11 +139,11 @@ impl Survey {
                 );
                 Ok(Some(confirmed))
             }
-            Err(Stop::Doubt(why)) => {
+            Err(SurveyError::Doubt(why)) => {
                 tracing::info!(%why, "the contract's views do not prove its logs: reading receipts for every event");
                 Ok(None)
             }
-            Err(Stop::Read(error)) => {
+            Err(SurveyError::Read(error)) => {
                 if matches!(error, ReadError::Reorganised) {
                     *self = Self::new(self.narrow_until);
                 }
@@ -148,12 +152,12 @@ impl Survey {
         }
     }
 
-    async fn confirm(&mut self, client: &Client, rules: &NetworkRules) -> Result<Confirmed, Stop> {
+    async fn confirm(&mut self, client: &Client, rules: &NetworkRules) -> Result<Confirmed, SurveyError> {
         let at = |block| Contract { client, address: rules.contract, block };
         let mut head = client.head().await?;
         if self.cursor.is_none() {
             let answer = at(head.number()).view(view::version_call(), view::read_version).await;
-            answer.map_err(|error| self.unanswered(error))?;
+            answer.map_err(|error| self.call_failed(error))?;
         }
         let last = loop {
             let target = head.number().saturating_sub(rules.follow_distance);
@@ -165,13 +169,13 @@ impl Survey {
             let range =
                 fetch::range(client, rules.contract, self.cursor, first..=target.max(first), indexed, &head)
                     .await?;
-            self.follow(&range).map_err(Stop::Doubt)?;
+            self.follow(&range).map_err(SurveyError::Doubt)?;
             if range.end.number < target {
                 head = client.head().await?;
             }
         };
         let answer = self.ask(at(last.number)).await;
-        // The contract was asked by block number.
+        // Detect a reorg: calls went by number.
         if client.header(last.number).await?.is_none_or(|header| header.hash != last.hash) {
             return Err(ReadError::Reorganised.into());
         }
@@ -180,22 +184,22 @@ impl Survey {
                 let (narrow_until, events) = (self.narrow_until, std::mem::take(&mut self.events));
                 Ok(Confirmed { block: last.number, block_hash: last.hash, narrow_until, events })
             }
-            Err(Unconfirmed::Untrue(why)) => Err(Stop::Doubt(why.0)),
-            Err(Unconfirmed::Call(error)) => Err(self.unanswered(error)),
+            Err(ConfirmError::Mismatch(why)) => Err(SurveyError::Doubt(why.0)),
+            Err(ConfirmError::Call(error)) => Err(self.call_failed(error)),
         }
     }
 
-    fn unanswered(&mut self, error: CallError) -> Stop {
+    fn call_failed(&mut self, error: CallError) -> SurveyError {
         self.attempts = self.attempts.saturating_add(1);
         if matches!(error, CallError::Refused { .. }) || self.attempts >= ATTEMPTS {
-            return Stop::Doubt(format!("the contract cannot be asked: {error}"));
+            return SurveyError::Doubt(format!("the contract cannot be asked: {error}"));
         }
         error.into()
     }
 
-    /// Any difference counts, also one that a checkpoint would be taken with.
-    async fn ask(&self, contract: Contract<'_>) -> Result<(), Unconfirmed> {
-        let untrue = |why: String| Err(Unconfirmed::Untrue(Untrue(why)));
+    /// Fails on any mismatch, even one that is tolerated in a checkpoint.
+    async fn ask(&self, contract: Contract<'_>) -> Result<(), ConfirmError> {
+        let untrue = |why: String| Err(ConfirmError::Mismatch(Mismatch(why)));
         let mut clusters = self.book.clusters.iter().filter(|(_, account)| !account.keys.is_empty());
         if let Some(((owner, _), _)) =
             clusters.find(|(id, account)| account.tuple.active == self.liquidated.contains(*id))
@@ -222,13 +226,13 @@ impl Survey {
                     return Err(format!("an event of block {number} does not follow from those before it"));
                 }
             }
-            self.events.extend((number <= self.narrow_until).then(|| counted(block)));
+            self.events.extend((number <= self.narrow_until).then(|| event_count(block)));
         }
         self.cursor = Some(range.end);
         if self.events.len() > BLOCKS_MOST { Err("too many blocks have events".to_owned()) } else { Ok(()) }
     }
 
-    /// Notes what the book does not, and tells whether the contract can have emitted the event next.
+    /// Tracks operator ids and liquidations; returns whether the contract could emit `event` next.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the book follows the others")]
     fn can_follow(&mut self, event: &RegistryEvent) -> bool {
         match event {

@@ -1,7 +1,9 @@
-//! Keeps [`crate::Tip`] up with the head. A task of its own reads the blocks, so that the cursor never waits for them.
+//! Keeps [`crate::Tip`] up to date. A separate task reads the blocks, so that the cursor never waits for
+//! them.
 //!
-//! Whoever signs must find a validator that has left either in the tip or disarmed. So the tip loses a block only after that block is applied,
-//! is published before the set that it was made for, and is withdrawn before the cursor goes back.
+//! The signing code must find a departed validator either in the tip or disarmed. So the tip drops a block
+//! only after that block is applied, is published before the set that it was made for, and is withdrawn
+//! before a rollback.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,26 +17,27 @@ use crate::follower::unconfirmed::Unconfirmed;
 use crate::keeper::Keeper;
 use crate::state::set::ValidatorSet;
 
-/// Failures in a row that the log tells of. The first ones are usual: a head is told before its receipts are there.
-const FAILURES_TOLD: u32 = 3;
+/// Consecutive failures before a warning. A few are normal: a head is announced before its receipts are
+/// available.
+const FAILURES_BEFORE_WARNING: u32 = 3;
 
-/// The blocks after a reading, and whether it reached the head.
+/// The tip after a read, and whether it reached the head.
 type Read = (Unconfirmed, Result<(), ReadError>);
 
-/// What is read above the cursor.
+/// Reads blocks above the cursor.
 #[derive(Default)]
 pub(super) struct TipReader {
-    /// Those after the cursor that was published last.
+    /// Blocks after the last published cursor.
     blocks: Option<Unconfirmed>,
-    /// The head that belongs to that cursor.
+    /// The head when that cursor was set.
     head: Option<Header>,
-    /// One at most. Dropped, it ends.
+    /// At most one; aborts on drop.
     reading: JoinSet<Read>,
-    failing: Option<Failing>,
+    failing: Option<ReadFailures>,
 }
 
-/// Readings that failed in a row, at one client.
-struct Failing {
+/// Consecutive failed reads from one client.
+struct ReadFailures {
     client: Arc<str>,
     since: Instant,
     count: u32,
@@ -43,22 +46,23 @@ struct Failing {
 impl TipReader {
     /// Whether the head is not reached yet.
     pub(super) fn is_behind(&self) -> bool {
-        self.blocks.as_ref().zip(self.head.as_ref()).is_some_and(|(blocks, head)| blocks.lacks(head))
+        self.blocks.as_ref().zip(self.head.as_ref()).is_some_and(|(blocks, head)| blocks.is_behind_head(head))
     }
 
-    /// What was read stays; a reading on its way ends.
+    /// Aborts any running read; keeps the blocks.
     pub(super) fn leave_client(&mut self) {
         (self.head, self.reading) = (None, JoinSet::new());
     }
 
-    /// Waits for the end of a reading; `None` at once if there is none.
+    /// Waits for the running read; `None` at once if there is none.
     pub(super) async fn finished(&mut self) -> Option<Read> {
         self.reading.join_next().await?.ok()
     }
 }
 
 impl Follower {
-    /// The cursor has reached its target below this head. `next` is the set that is about to be published, if it has changed.
+    /// Moves the tip once the cursor has reached its target. `next` is the set about to be published, if it
+    /// has changed.
     pub(super) fn move_tip(&mut self, head: &Header, next: Option<&ValidatorSet>) {
         let Some(cursor) = self.cursor() else { return };
         self.tip.blocks.get_or_insert_with(|| Unconfirmed::after(cursor)).move_to(cursor);
@@ -67,13 +71,13 @@ impl Follower {
         self.publish_tip(next.unwrap_or(&present));
     }
 
-    /// The cursor is in the chain no more.
+    /// Clears the tip, as before a reorg.
     pub(super) fn withdraw_tip(&mut self) {
         self.tip = TipReader::default();
         self.senders.status.send_modify(|status| (status.tip, status.tip_block) = (None, None));
     }
 
-    /// Begins to read what is missing, unless that is on its way.
+    /// Starts reading missing blocks, unless a read is running.
     pub(super) fn read_tip(&mut self, client: &Arc<Client>) {
         if !self.tip.is_behind() {
             self.tip.failing = None;
@@ -89,7 +93,7 @@ impl Follower {
         }
     }
 
-    /// Publishes what a reading has found.
+    /// Publishes the result of a read.
     pub(super) fn take_tip(&mut self, client: &Client, (mut read, outcome): Read) {
         let Some(blocks) = &mut self.tip.blocks else { return };
         read.move_to(blocks.cursor());
@@ -100,17 +104,17 @@ impl Follower {
         let Err(error) = outcome else { return };
         let (since, count) = before.map_or((Instant::now(), 0), |failing| (failing.since, failing.count));
         let count = count.saturating_add(1);
-        if count == FAILURES_TOLD {
+        if count == FAILURES_BEFORE_WARNING {
             tracing::warn!(client = %client.name, %error, "cannot read the newest execution blocks: attestations and proposals may stop if the chain produces few blocks");
         }
-        self.tip.failing = Some(Failing { client: Arc::clone(&client.name), since, count });
+        self.tip.failing = Some(ReadFailures { client: Arc::clone(&client.name), since, count });
     }
 
-    /// Whether this client has failed at the tip for so long that another one is to be tried; it is true once.
-    pub(super) fn gives_up_tip(&mut self, client: &Client) -> bool {
-        let (has_others, patience) = (self.clients.count() > 1, self.timing.leave_after);
+    /// Whether tip reads have failed on this client for so long that another should be tried. True only once.
+    pub(super) fn should_switch_client(&mut self, client: &Client) -> bool {
+        let (has_others, max_wait) = (self.clients.count() > 1, self.timing.leave_after);
         let is_long =
-            |failing: &mut Failing| failing.client == client.name && failing.since.elapsed() > patience;
+            |failing: &mut ReadFailures| failing.client == client.name && failing.since.elapsed() > max_wait;
         has_others && self.tip.failing.take_if(is_long).is_some()
     }
 

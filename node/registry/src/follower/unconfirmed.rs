@@ -1,6 +1,6 @@
-//! The blocks between cursor and head, who leaves in them, and which fee recipients they set.
+//! The blocks between cursor and head: which validators leave in them, and which fee recipients they set.
 //!
-//! They are read as all others are ([`execution::reading`]), one by one, and each once as long as the chain keeps to their branch.
+//! They are read like all blocks ([`execution::reading`]), one by one, and only once unless there is a reorg.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -15,7 +15,8 @@ use crate::follower::status::Tip;
 use crate::state::rows::ValidatorRow;
 use crate::state::set::ValidatorSet;
 
-/// A head that is further above the cursor is not read up to. Eight times the follow distance of the public networks.
+/// No tip is read if the head is more blocks above the cursor. Eight times the follow distance of public
+/// networks.
 const BLOCKS_MOST: u64 = 64;
 
 /// The events that take validators from an operator.
@@ -27,9 +28,9 @@ const RECIPIENT: &str = "FeeRecipientAddressUpdated";
 /// One of the [`DEPARTURES`].
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Departure {
-    /// With its owner: anybody can register and remove the key of another one's validator, to no effect.
+    /// Includes the owner: anybody can register and remove someone else's validator key, to no effect.
     Validator(Address, Vec<u8>),
-    /// Owner and operators, these in order.
+    /// Owner and sorted operator ids.
     Cluster(Address, Vec<u64>),
     Operator(OperatorId),
 }
@@ -56,7 +57,7 @@ impl Departure {
         }
     }
 
-    /// Each of these takes the validator from the operator.
+    /// The events that would take `row` from `operator`.
     fn all_of(row: &ValidatorRow, operator: OperatorId) -> [Self; 3] {
         let operators = row.committee.iter().map(|member| member.operator.get()).collect();
         [
@@ -71,7 +72,7 @@ struct Block {
     at: BlockRef,
     /// Unix seconds.
     time: u64,
-    /// `None` if one of them cannot be decoded.
+    /// `None` if any event cannot be decoded.
     departures: Option<Vec<Departure>>,
     /// Owner and new fee recipient.
     recipients: Vec<(Address, Address)>,
@@ -109,7 +110,7 @@ pub(crate) struct Unconfirmed {
 }
 
 impl Unconfirmed {
-    /// None yet.
+    /// Empty.
     pub(crate) const fn after(cursor: BlockRef) -> Self {
         Self { cursor, blocks: VecDeque::new() }
     }
@@ -126,12 +127,12 @@ impl Unconfirmed {
     }
 
     /// Whether there is anything to read up to this head.
-    pub(crate) fn lacks(&self, head: &Header) -> bool {
+    pub(crate) fn is_behind_head(&self, head: &Header) -> bool {
         let distance = head.number().saturating_sub(self.cursor.number);
         (1..=BLOCKS_MOST).contains(&distance) && self.blocks.iter().all(|block| block.at != head.block())
     }
 
-    /// Reads up to the head, and drops blocks that are not of its branch. What was read before an error stays.
+    /// Reads up to the head, and drops blocks of other branches. Blocks read before an error are kept.
     pub(crate) async fn read(
         &mut self,
         client: &Client,
@@ -142,9 +143,10 @@ impl Unconfirmed {
             contracts_abi::known_topics().filter(|(_, name)| DEPARTURES.contains(name) || *name == RECIPIENT);
         let query = Query { contract, topics: vec![topics.map(|(topic, _)| topic).collect()] };
         self.blocks.retain(|block| block.at.number < head.number() || block.at == head.block());
-        // Back, then forth, and not back again: a client that changes branches meanwhile would be followed to and fro for ever.
+        // Roll back only before the first new block, or a client that keeps switching branches would be
+        // followed for ever.
         let mut has_joined = false;
-        while self.lacks(head) {
+        while self.is_behind_head(head) {
             let parent = self.blocks.back().map_or(self.cursor, |block| block.at);
             let next = parent.number.saturating_add(1);
             match reading::read(client, &query, Some(parent), next..=next, head).await {
@@ -161,8 +163,8 @@ impl Unconfirmed {
         Ok(())
     }
 
-    /// What the blocks mean for the validators of this set, and the number of the last one. They count up to the first that is not
-    /// understood.
+    /// Summarizes the blocks for the validators of `set`, with the last block's number. Stops at the first
+    /// block with an undecodable event.
     pub(crate) fn tip(&self, set: &ValidatorSet) -> Option<(Tip, u64)> {
         let understood = self.blocks.iter().take_while(|block| block.departures.is_some());
         let last = understood.clone().last()?;

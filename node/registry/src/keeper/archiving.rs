@@ -1,4 +1,4 @@
-//! What events mean for the checkpoints that this node writes.
+//! Turns contract events into checkpoint archive changes.
 
 use checkpoint::{CheckpointError, ClusterRow, Fact, Operator, Owner, Registration, Row, Standing};
 use contracts_abi::RegistryEvent;
@@ -7,7 +7,8 @@ use types::PublicKeyBytes;
 use crate::state::rows::OwnerRow;
 use crate::state::{Change, Changed, State, cluster_of};
 
-/// The facts of an event of `block` that makes these changes to `state`. `position` counts the registrations of that block.
+/// Returns the archive changes for an event that makes `changes` to `state`. `position` counts the block's
+/// registrations.
 pub(super) fn facts(
     state: &State,
     event: &RegistryEvent,
@@ -16,7 +17,8 @@ pub(super) fn facts(
     position: &mut u32,
 ) -> Vec<Fact> {
     let mut facts: Vec<Fact> = changes.iter().filter_map(of_change).collect();
-    // By these two events alone, whatever the state makes of others: so every version writes the same rows. Readers go by the tuple.
+    // Only these two events set the status, so that every version writes the same rows. Readers use the
+    // cluster's tuple instead.
     if let RegistryEvent::ClusterLiquidated { owner, operator_ids, .. }
     | RegistryEvent::ClusterReactivated { owner, operator_ids, .. } = event
     {
@@ -62,13 +64,13 @@ fn of_change(change: &Change) -> Option<Fact> {
         Change::Owner(changed) => changed.after.map(|OwnerRow { owner, fee_recipient, next_nonce }| {
             Fact::Row(Row::Owner(Owner { owner, fee_recipient, next_nonce }))
         }),
-        // The event itself tells more.
+        // Taken from the event.
         Change::Validator(_) | Change::Share(_) => None,
     }
 }
 
-/// No duty depends on the archive, so its failures stop nothing.
-pub(crate) fn tell(result: Result<(), CheckpointError>) {
+/// Logs an archive failure. Not fatal: no duty depends on it.
+pub(crate) fn warn_on_error(result: Result<(), CheckpointError>) {
     if let Err(error) = result {
         tracing::warn!(%error, "cannot store registry checkpoints: check the data directory's disk");
     }

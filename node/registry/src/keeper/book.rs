@@ -1,47 +1,48 @@
-//! What the contract must hold if a checkpoint is true: its operators, clusters and registrations, brought forward by the logs after it.
+//! The contract state that a checkpoint implies: its operators, clusters and registrations, advanced by the
+//! later logs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use contracts_abi::{Cluster, RegistryEvent};
 use types::{Address, PublicKeyBytes};
 
-/// What in a checkpoint cannot be true.
+/// Why a checkpoint is invalid.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct Untrue(pub String);
+pub(crate) struct Mismatch(pub String);
 
-/// A cluster as the contract knows it.
-pub(crate) struct Account {
+/// A cluster's state in the contract.
+pub(crate) struct ExpectedCluster {
     pub tuple: Cluster,
-    /// Its tuples show a liquidation or a reactivation of which no event told.
+    /// Its tuples show a liquidation or reactivation without an event.
     pub lacks_event: bool,
-    /// Also those that nodes ignore.
+    /// Includes keys nodes ignore.
     pub keys: BTreeSet<PublicKeyBytes>,
 }
 
-impl Account {
+impl ExpectedCluster {
     pub(crate) const fn new(tuple: Cluster) -> Self {
         Self { tuple, lacks_event: false, keys: BTreeSet::new() }
     }
 }
 
 #[derive(Default)]
-pub(crate) struct Book {
+pub(crate) struct ExpectedState {
     /// Registered operators with their owners; `None` for those that must have been removed.
     pub operators: BTreeMap<u64, Option<Address>>,
-    pub clusters: BTreeMap<(Address, Vec<u64>), Account>,
-    /// Our operator. Less is tolerated of its clusters than of others.
+    pub clusters: BTreeMap<(Address, Vec<u64>), ExpectedCluster>,
+    /// Our operator id. Its clusters are checked more strictly.
     pub own: Option<u64>,
     own_text: Option<Vec<u8>>,
 }
 
-impl Book {
-    /// An empty one of the operator with this key.
+impl ExpectedState {
+    /// Empty; `own_text` is our operator's key.
     pub(crate) fn of_operator(own_text: &[u8]) -> Self {
         Self { own_text: Some(own_text.to_vec()), ..Self::default() }
     }
 
-    /// Enters an operator; false if its id was known.
+    /// Adds an operator; false if its id was known.
     pub(super) fn add_operator(&mut self, id: u64, owner: Address, public_text: &[u8]) -> bool {
         self.own = self.own.or((self.own_text.as_deref() == Some(public_text)).then_some(id));
         self.operators.insert(id, Some(owner)).is_none()
@@ -52,26 +53,29 @@ impl Book {
         self.own.is_some_and(|own| operators.contains(&own))
     }
 
-    /// Follows an event. A registration that it changes, the contract can no longer confirm; but it would not have emitted the event in any other state.
+    /// Applies an event, and fails on a contradiction. The contract cannot confirm a registration changed
+    /// since, but the event implies its state.
     #[expect(clippy::wildcard_enum_match_arm, reason = "any other event tells of a tuple at most")]
-    pub(crate) fn follow(&mut self, event: &RegistryEvent) -> Result<(), Untrue> {
+    pub(crate) fn follow(&mut self, event: &RegistryEvent) -> Result<(), Mismatch> {
         let fits = match event {
             RegistryEvent::OperatorAdded { operator_id, owner, public_key, .. } => {
                 self.add_operator(*operator_id, *owner, public_key)
             }
             RegistryEvent::OperatorRemoved { operator_id } => {
-                // One that the contract has revived can be removed again.
+                // A revived operator can be removed again.
                 self.operators.insert(*operator_id, None);
                 true
             }
             _ => true,
         };
         if !fits {
-            return Err(Untrue("a later operator event contradicts the checkpoint".to_owned()));
+            return Err(Mismatch("a later operator event contradicts the checkpoint".to_owned()));
         }
         let Some((owner, operators, tuple)) = event.cluster() else { return Ok(()) };
-        let account =
-            self.clusters.entry((owner, operators.to_vec())).or_insert_with(|| Account::new(Cluster::NEW));
+        let account = self
+            .clusters
+            .entry((owner, operators.to_vec()))
+            .or_insert_with(|| ExpectedCluster::new(Cluster::NEW));
         let before = std::mem::replace(&mut account.tuple, tuple);
         account.lacks_event |= match event {
             RegistryEvent::ClusterLiquidated { .. } => !before.active,
@@ -91,7 +95,7 @@ impl Book {
             _ => true,
         };
         let untrue = || {
-            Untrue(format!(
+            Mismatch(format!(
                 "a later event for the cluster of {owner} with operators {operators:?} contradicts the checkpoint"
             ))
         };

@@ -1,4 +1,4 @@
-//! From the state in use to that of another reading of the chain, in one commit.
+//! Replaces the live state with the result of a resync, in one commit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -8,40 +8,42 @@ use checkpoint::{Archive, CheckpointError};
 use execution::BlockRef;
 use types::PublicKeyBytes;
 
-use super::work::Work;
+use super::work::PendingCommit;
 use super::{Keeper, Report, Result, archiving};
 use crate::state::{Change, Changed, State, changes};
 use crate::storage::activity::Repair;
 use crate::storage::db;
 
-/// In the folder of another reading, while its archive is cut.
+/// Temporary file for truncating the archive of a resync.
 const DRAFT: &str = "checkpoint.draft";
 
-/// Another reading of the chain.
-pub(crate) struct Other<'a> {
+/// The result of a resync.
+pub(crate) struct ResyncedState<'a> {
     pub keeper: &'a Keeper,
-    /// When validators became ours in it, in Unix seconds.
+    /// When validators became ours, in Unix seconds.
     pub since: BTreeMap<PublicKeyBytes, u64>,
-    /// Those whose shares are armed anew though they are armed: they may have been with other operators until a moment ago.
+    /// Validators whose shares are rearmed even if armed: they may have been with other operators until just
+    /// now.
     pub again: BTreeSet<PublicKeyBytes>,
-    /// Before this block, a cluster's tuple in its archive may be an older one: the contract's views prove only the last.
+    /// Before this block, cluster tuples in its archive may be outdated: the contract's views prove only the
+    /// latest.
     pub exact_from: Option<u64>,
 }
 
-/// What another reading found to be otherwise.
+/// How two registry states differ.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Difference {
     /// Validators that were not known.
     pub added: Vec<PublicKeyBytes>,
     /// Validators that are gone.
     pub removed: Vec<PublicKeyBytes>,
-    /// Validators that are known otherwise.
+    /// Validators that differ.
     pub changed: Vec<PublicKeyBytes>,
-    /// Operators that are known otherwise, or were not, or are gone.
+    /// Operators that were changed, added or removed.
     pub operators: usize,
-    /// Our own shares that are other ones, or of other use.
+    /// Our own shares that differ, also in usability.
     pub shares: usize,
-    /// Owners of whom fee recipient or nonce are others.
+    /// Owners whose fee recipient or nonce differs.
     pub owners: usize,
 }
 
@@ -50,7 +52,7 @@ impl Difference {
         *self == Self::default()
     }
 
-    /// What subscribers are told of it, if there is any.
+    /// The repair event for subscribers, if any.
     pub(super) fn repair(&self, at: BlockRef) -> Option<Repair> {
         (!self.is_none()).then(|| Repair {
             block: at.number,
@@ -63,15 +65,21 @@ impl Difference {
 }
 
 impl Keeper {
-    /// Takes over state and cursor of another reading. Shares stay armed unless their validator is not ours there; what becomes ours is armed before,
-    /// as with any block.
-    pub(crate) fn change_over(&mut self, other: Other<'_>) -> Result<(Report, Difference)> {
+    /// Adopts the state and cursor of a resync. Shares stay armed unless their validator is no longer ours;
+    /// new shares are armed before the commit, as with any block.
+    pub(crate) fn change_over(&mut self, other: ResyncedState<'_>) -> Result<(Report, Difference)> {
         let Some(end) = other.keeper.cursor else { return Ok(Default::default()) };
         let (changes, difference) = self.changes_to(&other.keeper.state);
         let removal = Some(other.keeper.was_removed);
-        let origin = self.origin.map(|origin| origin.held_against(other.keeper.milestone));
-        let mut work =
-            Work { changes, removal, origin, returned: other.since, again: other.again, ..Work::default() };
+        let origin = self.origin.map(|origin| origin.checked_against(other.keeper.milestone));
+        let mut work = PendingCommit {
+            changes,
+            removal,
+            origin,
+            returned: other.since,
+            again: other.again,
+            ..PendingCommit::default()
+        };
         // No events were published of a snapshot's state, so there is nothing to correct.
         let repair = difference.repair(end).filter(|_| !self.is_from_snapshot());
         (work.taken, work.has_own_archive) = (self.audited(other.keeper, &difference), true);
@@ -81,21 +89,26 @@ impl Keeper {
         }
         work.forgotten = self.undo.keys().filter(|number| !work.undo.contains_key(number)).copied().collect();
         self.rebind(other.keeper)?;
-        archiving::tell(self.archive.clear());
+        archiving::warn_on_error(self.archive.clear());
         self.replace_state(&mut work, end, other.keeper.proven)?;
-        let (archive, draft) = (&other.keeper.archive, other.keeper.setup.folder.join(DRAFT));
-        let exact = other.exact_from.map_or(Ok(()), |block| offer_none_before(archive, block, &draft));
-        archiving::tell(exact.and_then(|()| self.archive.take_over(archive)));
+        let (archive, draft) = (&other.keeper.archive, other.keeper.setup.dir.join(DRAFT));
+        let exact = other.exact_from.map_or(Ok(()), |block| drop_blocks_before(archive, block, &draft));
+        archiving::warn_on_error(exact.and_then(|()| self.archive.take_over(archive)));
         Ok((work.report, difference))
     }
 
-    /// Enters changes that are not those of blocks, and commits them.
-    pub(super) fn replace_state(&mut self, work: &mut Work, end: BlockRef, is_proven: bool) -> Result<()> {
-        work.changes.iter().for_each(|change| self.state.absorb(change));
+    /// Applies and commits changes not caused by blocks.
+    pub(super) fn replace_state(
+        &mut self,
+        work: &mut PendingCommit,
+        end: BlockRef,
+        is_proven: bool,
+    ) -> Result<()> {
+        work.changes.iter().for_each(|change| self.state.apply_change(change));
         let was_proven = std::mem::replace(&mut self.proven, is_proven);
         self.commit(work, end).inspect_err(|_| {
             self.proven = was_proven;
-            self.take_back(std::mem::take(&mut work.changes));
+            self.revert_changes(std::mem::take(&mut work.changes));
         })
     }
 
@@ -103,7 +116,7 @@ impl Keeper {
         let mut difference = Difference::default();
         let operators = changes(&self.state.operators, &other.operators);
         difference.operators = operators.len();
-        // A key text belongs to one operator at a time, so all of them give theirs up first.
+        // A public key belongs to one operator at a time, so remove all before adding any.
         let present = operators.iter().filter(|changed| changed.before.is_some());
         let gone = present.map(|changed| Changed { after: None, ..changed.clone() });
         let mut all: Vec<Change> = gone.map(Change::Operator).collect();
@@ -128,9 +141,9 @@ impl Keeper {
     }
 }
 
-/// Lets an archive begin at its newest block, if it would offer a checkpoint from before this one.
-fn offer_none_before(archive: &Archive, block: u64, draft: &Path) -> Result<(), CheckpointError> {
-    // Where none is due yet, the first may be any.
+/// Restarts an archive at its newest block if it would offer a checkpoint older than `block`.
+fn drop_blocks_before(archive: &Archive, block: u64, draft: &Path) -> Result<(), CheckpointError> {
+    // If none is due, any block may be next.
     let oldest = archive.offered().into_iter().chain(archive.without_hash()).min();
     let Some(newest) = archive.newest().filter(|_| oldest < Some(block)) else { return Ok(()) };
     archive.write(newest, &mut File::create(draft)?)?;

@@ -1,4 +1,4 @@
-//! Everything that must hold before blocks count as applied: shares armed, exits kept, rows and cursor as one.
+//! What must be done before blocks count as applied: shares armed, exits stored, rows and cursor committed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use execution::BlockRef;
 use store::{Batch, RegistryTable};
 use types::PublicKeyBytes;
 
-use super::work::{Work, lost_share, returned};
+use super::work::{PendingCommit, activated_validators, lost_share};
 use super::{Keeper, KeeperError, Result, SKIPPED_KEPT, UNDO_BLOCKS, archiving};
 use crate::error::RegistryError;
 use crate::state::digest::RowsDigest;
@@ -21,17 +21,17 @@ use crate::storage::db::{self, UndoBlock};
 use crate::storage::origin::{self, Milestone};
 
 impl Keeper {
-    /// Arms, cancels and keeps exits, commits, disarms.
-    pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<()> {
-        self.judge_shares(work)?;
-        self.leave_out_foreign(work)?;
-        work.taken = self.taken_at(work, end);
+    /// Arms, updates exits, commits, and disarms.
+    pub(super) fn commit(&mut self, work: &mut PendingCommit, end: BlockRef) -> Result<()> {
+        self.update_proven_shares(work)?;
+        self.disable_foreign_shares(work)?;
+        work.taken = self.checkpoint_record_at(work, end);
         work.report.changed = !work.changes.is_empty() || work.taken.is_some();
         let taken_before = work.taken.clone().map(|taken| self.taken.replace(taken));
         let ours = if work.report.changed { self.places() } else { self.shares.ours().clone() };
         let answer = self.write(&ours, work, end);
         if answer.is_ok() {
-            self.committed(work, end);
+            self.update_memory(work, end);
             self.shares.settle(ours);
         } else if let Some(taken) = taken_before {
             self.taken = taken;
@@ -40,9 +40,10 @@ impl Keeper {
         answer
     }
 
-    /// Shares stand on the chain for everybody, and a vote does not name its validator. Who registers a validator of his own with the shares of another
-    /// one would have us sign for that one, which may be with other operators by now.
-    fn leave_out_foreign(&mut self, work: &mut Work) -> Result<()> {
+    /// Disables shares that belong to another validator. Shares are public and an attestation does not name
+    /// its validator, so a copied share would make us sign for the original validator, which may have moved
+    /// to other operators.
+    fn disable_foreign_shares(&mut self, work: &mut PendingCommit) -> Result<()> {
         if work.given.is_empty() {
             return Ok(());
         }
@@ -62,14 +63,14 @@ impl Keeper {
                 ..ShareRow::clone(&before)
             }));
             let change = Change::Share(Changed { key: place.validator, before: Some(before), after });
-            self.state.absorb(&change);
+            self.state.apply_change(&change);
             work.changes.push(change);
         }
         Ok(())
     }
 
-    /// Everything that must be on disk before the blocks count as applied.
-    fn write(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work, end: BlockRef) -> Result<()> {
+    /// Writes all that must be on disk before the blocks count as applied.
+    fn write(&mut self, ours: &BTreeSet<SharePlace>, work: &mut PendingCommit, end: BlockRef) -> Result<()> {
         if work.report.changed || !work.again.is_empty() {
             self.arm(ours, work)?;
             self.remove_exits(&work.changes)?;
@@ -93,18 +94,18 @@ impl Keeper {
     }
 
     /// Before the commit: the archive may be ahead of the cursor, but never behind.
-    fn archive_blocks(&self, work: &Work, end: BlockRef) {
+    fn archive_blocks(&self, work: &PendingCommit, end: BlockRef) {
         if work.may_lack_events {
-            archiving::tell(self.archive.clear());
+            archiving::warn_on_error(self.archive.clear());
         } else if !work.has_own_archive {
             let kept = self.cursor.map(|cursor| cursor.number.min(end.number));
             let first = kept.map_or(self.setup.rules.deploy_block, |kept| kept.saturating_add(1));
-            archiving::tell(self.archive.append(first, &work.facts, (end.number, end.hash)));
+            archiving::warn_on_error(self.archive.append(first, &work.facts, (end.number, end.hash)));
         }
     }
 
-    fn arm(&mut self, ours: &BTreeSet<SharePlace>, work: &mut Work) -> Result<()> {
-        let mut returned = returned(&work.changes);
+    fn arm(&mut self, ours: &BTreeSet<SharePlace>, work: &mut PendingCommit) -> Result<()> {
+        let mut returned = activated_validators(&work.changes);
         returned.append(&mut work.again);
         let wanted =
             |place: &&SharePlace| !self.shares.is_armed(place) || returned.contains(&place.validator);
@@ -118,8 +119,8 @@ impl Keeper {
         self.shares.arm(shares, Arming::Anew).map_err(KeeperError::Arm)
     }
 
-    /// An exit is asked for under one registration, and not meant for the next. A chain that is read for the first time tells of removals of long
-    /// ago, so they cancel nothing.
+    /// Cancels the exits of removed validators: a request applies to one registration only. Removals seen in
+    /// the initial sync are old, and cancel nothing.
     fn remove_exits(&self, changes: &[Change]) -> Result<()> {
         let removed: Vec<PublicKeyBytes> = changes.iter().filter_map(lost_share).collect();
         if removed.is_empty() || self.first_reading {
@@ -136,8 +137,8 @@ impl Keeper {
         self.setup.armer.keep_exits(&own).map_err(KeeperError::Exits)
     }
 
-    /// The rows of a commit besides those of the state. What is beyond the bounds is forgotten in the same one.
-    fn batch(&self, work: &mut Work, end: BlockRef, has_shares: bool) -> Batch<RegistryTable> {
+    /// Builds a commit's bookkeeping rows, and prunes old undo rows and skipped events in the same batch.
+    fn batch(&self, work: &mut PendingCommit, end: BlockRef, has_shares: bool) -> Batch<RegistryTable> {
         let mut batch = Batch::new();
         db::put_cursor(&mut batch, end, self.proven);
         if self.first_reading {
@@ -153,7 +154,7 @@ impl Keeper {
         }
         work.undo.iter().for_each(|(number, block)| db::put_undo(&mut batch, *number, block));
         work.forgotten.iter().for_each(|number| db::remove_undo(&mut batch, *number));
-        // After a roll-back, events of blocks that are no more.
+        // After a rollback, drop events of undone blocks.
         let undone = self.skipped.iter().filter(|place| place.block > end.number);
         undone.for_each(|place| db::remove_skipped(&mut batch, *place));
         for (place, reason, topic) in &work.skipped {
@@ -181,8 +182,8 @@ impl Keeper {
         batch
     }
 
-    /// Brings memory to where the database is now.
-    fn committed(&mut self, work: &mut Work, end: BlockRef) {
+    /// Updates in-memory state after a commit.
+    fn update_memory(&mut self, work: &mut PendingCommit, end: BlockRef) {
         self.cursor = Some(end);
         self.skipped_own_registration |= work.skipped_own_registration;
         self.was_removed = work.removal.unwrap_or(self.was_removed);

@@ -12,9 +12,9 @@ use types::timings::Timings;
 /// Counts since the process began.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Committed contract events that were in order, by the contract's name for them.
+    /// Valid contract events that were committed, by the contract's event name.
     pub applied: BTreeMap<&'static str, u64>,
-    /// Committed contract events that broke a rule, likewise.
+    /// Committed events that broke a rule, by event name.
     pub skipped: BTreeMap<&'static str, u64>,
     /// Durations of the requests to execution clients, by JSON-RPC method. A batch is one request.
     pub requests: BTreeMap<&'static str, Timings>,

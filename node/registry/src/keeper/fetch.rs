@@ -9,8 +9,9 @@ use types::Address;
 
 use crate::keeper::{EventAt, EventBlock, Range};
 
-/// Reads the first blocks of a range, or all of them. `parent` is the block before the first, if it was read; `head` is the newest block, as it was
-/// seen a moment ago. Blocks up to `unproven` are read from the client's index, without a proof that nothing is missing.
+/// Reads the first blocks of a range, or all of them. `parent` is the block before the first, if it was read;
+/// `head` is a recently seen head. Blocks up to `unproven` are read from the client's log index, without
+/// proof that nothing is missing.
 pub(crate) async fn range(
     client: &Client,
     contract: Address,
@@ -30,11 +31,11 @@ pub(crate) async fn range(
             reading::read(client, &query, parent, first..=last, head).await?
         }
     };
-    Ok(decoded(client, found, last, unproven.is_none()))
+    Ok(decode_range(client, found, last, unproven.is_none()))
 }
 
-/// The same with a proof for the `needed` logs alone. It counts as proven: the caller answers for the others.
-pub(crate) async fn narrowly(
+/// Reads a range, proving only the `needed` logs. It counts as proven: the caller must prove the other logs.
+pub(crate) async fn range_with_partial_proof(
     client: &Client,
     needed: &Query,
     parent: Option<BlockRef>,
@@ -42,10 +43,10 @@ pub(crate) async fn narrowly(
     head: &Header,
 ) -> Result<Range, ReadError> {
     let last = *numbers.end();
-    Ok(decoded(client, reading::read_narrowly(client, needed, parent, numbers, head).await?, last, true))
+    Ok(decode_range(client, reading::read_narrowly(client, needed, parent, numbers, head).await?, last, true))
 }
 
-fn decoded(client: &Client, found: Found, last: u64, is_proven: bool) -> Range {
+fn decode_range(client: &Client, found: Found, last: u64, is_proven: bool) -> Range {
     for block in &found.holes {
         tracing::warn!(client = %found.client, block, "execution client omitted logs; recovered them from the block");
     }
@@ -53,12 +54,12 @@ fn decoded(client: &Client, found: Found, last: u64, is_proven: bool) -> Range {
         let block = found.end.number();
         tracing::info!(client = %found.client, block, last, is_proven, "syncing registry history");
     }
-    let blocks = found.blocks.into_iter().map(|found| block(&found)).collect();
+    let blocks = found.blocks.into_iter().map(|found| decode_block(&found)).collect();
     Range { blocks, end: found.end.block(), is_proven, holes: found.holes.len() }
 }
 
-/// Decodes the logs of a block. Those that are none of the contract's known events are left out.
-fn block(found: &FoundBlock) -> EventBlock {
+/// Decodes the logs of a block, leaving out any that are not known contract events.
+fn decode_block(found: &FoundBlock) -> EventBlock {
     let at = found.block;
     let decoded = |log: &RawLog| {
         let event = match contracts_abi::decode(&log.topics, &log.data) {

@@ -1,4 +1,5 @@
-//! From the state in use, or from none, to that of a confirmed checkpoint in one commit; and what holds while the registry rests on it.
+//! Replaces the state, if any, with a confirmed checkpoint's in one commit, and tracks what is needed until
+//! it is audited.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,7 +14,7 @@ use types::{OperatorId, PublicKeyBytes};
 
 use super::candidate::Candidate;
 use super::own_shares::unproven_recipients;
-use super::work::Work;
+use super::work::PendingCommit;
 use super::{Difference, EventBlock, Keeper, KeeperError, Report, Result, UNDO_BLOCKS, archiving};
 use crate::state::apply::{Malformed, Outcome};
 use crate::state::faults::{self, ShareFault};
@@ -24,14 +25,14 @@ use crate::state::rows::ShareRow;
 use crate::state::word::{UnprovenShares, Word};
 use crate::state::{Change, Changed};
 use crate::storage::activity::Activity;
-use crate::storage::basis::{Basis, Taken};
+use crate::storage::basis::{Basis, CheckpointRecord};
 use crate::storage::db::UndoBlock;
 use crate::storage::origin::Finding;
 
-/// A checkpoint of which the chain has confirmed all that it can.
+/// A checkpoint that passed all checks against the chain.
 pub(crate) struct Confirmed {
     pub candidate: Candidate,
-    /// Unix seconds of its block, by the chain.
+    /// Its block's time on chain, Unix seconds.
     pub time: u64,
     /// See [`Word::is_operator_new`].
     pub is_operator_new: bool,
@@ -40,7 +41,7 @@ pub(crate) struct Confirmed {
 
 impl Confirmed {
     /// A search for the proofs of our registrations in it, and of their owners' fee recipients.
-    pub(crate) fn search(&self, taken: &Taken) -> Search {
+    pub(crate) fn search(&self, taken: &CheckpointRecord) -> Search {
         let Candidate { head, state, own, .. } = &self.candidate;
         let owners = own.iter().filter(|row| row.is_accepted()).map(|row| row.owner);
         let recipients = unproven_recipients(state, &taken.word, owners);
@@ -49,22 +50,26 @@ impl Confirmed {
 }
 
 impl Keeper {
-    /// The checkpoint that it was last taken from.
+    /// The checkpoint that was last loaded.
     pub(crate) fn basis(&self) -> Option<Basis> {
-        self.taken.as_ref().map(Taken::basis)
+        self.taken.as_ref().map(CheckpointRecord::basis)
     }
 
     fn word(&self) -> Option<&Word> {
-        self.taken.as_ref().and_then(Taken::word)
+        self.taken.as_ref().and_then(CheckpointRecord::word)
     }
 
-    /// Whether the state rests on a checkpoint that is not audited yet.
+    /// Whether the state is based on a checkpoint not yet audited.
     pub(crate) fn is_from_checkpoint(&self) -> bool {
         self.word().is_some()
     }
 
-    /// What is known of a checkpoint before any receipt.
-    pub(crate) fn before_proofs(&self, confirmed: &Confirmed, unproven: UnprovenShares) -> Taken {
+    /// Builds a checkpoint's record, without proofs yet.
+    pub(crate) fn record_without_proofs(
+        &self,
+        confirmed: &Confirmed,
+        unproven: UnprovenShares,
+    ) -> CheckpointRecord {
         let Confirmed { candidate, is_operator_new, .. } = confirmed;
         let Head { block, block_hash, digest, .. } = candidate.head;
         let mut word = Word::default();
@@ -80,7 +85,7 @@ impl Keeper {
             receipts.list(row, |place| word.is_proven(place));
         }
         let receipts = (!is_operator_new).then_some(receipts);
-        Taken {
+        CheckpointRecord {
             block,
             block_hash,
             digest,
@@ -92,18 +97,20 @@ impl Keeper {
         }
     }
 
-    /// Takes a checkpoint's state, and its file as the base of the archive. The signing history keeps its marks.
+    /// Loads a checkpoint's state, and makes its file the archive's base. Slashing protection watermarks
+    /// stay.
     pub(crate) fn take_checkpoint(
         &mut self,
         Confirmed { mut candidate, time, .. }: Confirmed,
-        taken: Taken,
+        taken: CheckpointRecord,
         file: &Path,
     ) -> Result<(Report, Difference)> {
         let end = BlockRef { number: candidate.head.block, hash: candidate.head.block_hash };
-        let mut work = Work { has_own_archive: true, taken: Some(taken), ..Work::default() };
+        let mut work =
+            PendingCommit { has_own_archive: true, taken: Some(taken), ..PendingCommit::default() };
         self.open_shares(&mut candidate, &mut work)?;
 
-        // Any of them may have been with other operators until that block, also those that were ours before.
+        // Rearm all shares, even earlier ones: other operators may have had them until that block.
         work.returned = candidate.state.shares.keys().map(|validator| (*validator, time)).collect();
         work.again = candidate.state.shares.keys().copied().collect();
         let had_operator = self.state.operator_with(&self.setup.own_text).is_some();
@@ -112,22 +119,22 @@ impl Keeper {
         let difference;
         (work.changes, difference) = self.changes_to(&candidate.state);
         drop(candidate);
-        // Events up to its block are not known, and the event log says so. They are no reason to take any back.
+        // Events up to its block are unknown, as the event log will say. That is no reason to retract any.
         let after = Activity { first_block: end.number.saturating_add(1), ..Activity::default() };
         let repair = difference.repair(end).filter(|_| !self.first_reading);
         work.activity = Some(self.activity.replaced_by(&after, repair));
         work.forgotten = self.undo.keys().copied().filter(|number| *number != end.number).collect();
         work.undo.insert(end.number, UndoBlock { hash: end.hash, rows: Vec::new() });
 
-        // An exit is asked for under one registration, and nobody knows whether that has ended since.
+        // An exit request applies to one registration, which may have ended in the skipped blocks.
         let had: Vec<PublicKeyBytes> = self.state.shares.keys().copied().collect();
         if !had.is_empty() {
             self.setup.armer.remove_exits(&had).map_err(KeeperError::Exits)?;
         }
-        // In this order no crash leaves an archive beside a registry that it does not belong to.
-        archiving::tell(self.archive.clear());
+        // In this order, no crash leaves an archive that does not match the registry.
+        archiving::warn_on_error(self.archive.clear());
         self.replace_state(&mut work, end, false)?;
-        archiving::tell(self.archive.begin(Some(file)));
+        archiving::warn_on_error(self.archive.begin(Some(file)));
         Ok((work.report, difference))
     }
 
@@ -148,10 +155,11 @@ impl Keeper {
         })
     }
 
-    /// Opens our shares, and lists all that we were ever given, for the signing history to note whose they are.
-    fn open_shares(&self, candidate: &mut Candidate, work: &mut Work) -> Result<()> {
+    /// Decrypts our shares, and lists all we were ever given, for the signing history to bind to validators.
+    fn open_shares(&self, candidate: &mut Candidate, work: &mut PendingCommit) -> Result<()> {
         let Some(own) = candidate.own_operator else { return Ok(()) };
-        // Share keys whose first registration is removed, so that nobody can tell whether it was the real one or a copy that does not decrypt.
+        // Tracks share keys whose first registration is removed: it could have been the real one, or a copy
+        // that does not decrypt.
         let mut first = BTreeMap::new();
         for row in std::mem::take(&mut candidate.own) {
             let Some((at, (_, share))) = row.members().enumerate().find(|(_, (id, _))| *id == own.get())
@@ -161,8 +169,13 @@ impl Keeper {
             let place = SharePlace { validator: row.key, share };
             if let Some(ciphertext) = ciphertext(&row, at) {
                 let opened = self.setup.decryptor.check(ciphertext, &share).map_err(KeeperError::Arm)?;
-                let combines =
-                    || candidate.state.validators.get(&row.key).is_some_and(|row| faults::combine(row));
+                let combines = || {
+                    candidate
+                        .state
+                        .validators
+                        .get(&row.key)
+                        .is_some_and(|row| faults::share_keys_combine(row))
+                };
                 let fault = opened
                     .as_ref()
                     .err()
@@ -172,7 +185,7 @@ impl Keeper {
                     tracing::warn!(name: common::NEVER_FOLDED, validator = %row.key, %why, "this operator's share of the validator cannot be used");
                 }
                 let stored = ShareRow { usable: fault.is_none(), ciphertext: ciphertext.to_vec(), fault };
-                candidate.state.absorb(&Change::Share(Changed::added(row.key, Arc::new(stored))));
+                candidate.state.apply_change(&Change::Share(Changed::added(row.key, Arc::new(stored))));
                 let Ok(secret) = opened else { continue };
                 work.secrets.insert(place, secret);
             }
@@ -191,23 +204,24 @@ impl Keeper {
         Ok(())
     }
 
-    /// Decides anew about the shares that rest on the checkpoint.
-    pub(crate) fn treat_unproven(&mut self, unproven: UnprovenShares) -> Result<Report> {
-        let is_other = |taken: &Taken| taken.word().is_some_and(|word| word.unproven != unproven);
+    /// Applies a new policy for the checkpoint's unproven shares.
+    pub(crate) fn set_unproven_policy(&mut self, unproven: UnprovenShares) -> Result<Report> {
+        let is_other = |taken: &CheckpointRecord| taken.word().is_some_and(|word| word.unproven != unproven);
         let Some(mut taken) = self.taken.clone().filter(is_other) else { return Ok(Report::default()) };
         taken.word.unproven = unproven;
         let given =
             taken.unclaimed.drain(..).map(|(validator, share)| SharePlace { validator, share }).collect();
-        self.commit_taken(taken, Work { given, ..Work::default() })
+        self.commit_checkpoint_record(taken, PendingCommit { given, ..PendingCommit::default() })
     }
 
-    /// Follows the registrations that we ignore: with a false nonce or owner in the checkpoint, other nodes do not.
+    /// Tracks registrations that we ignore: if the checkpoint has a wrong nonce or owner, other nodes accept
+    /// them.
     pub(super) fn notice_rival(
         &self,
         event: &RegistryEvent,
         outcome: Outcome,
         block: &EventBlock,
-        work: &mut Work,
+        work: &mut PendingCommit,
     ) {
         let (RegistryEvent::ValidatorAdded { owner, public_key, .. }
         | RegistryEvent::ValidatorRemoved { owner, public_key, .. }) = event
@@ -218,11 +232,12 @@ impl Keeper {
             return;
         };
         let (Some(_), Outcome::Skipped(why)) = (taken.word(), outcome) else { return };
-        // Such a registration counts, and only our share of it does not.
+        // The registration is valid; only our share of it is not.
         if why == Malformed::OwnShare {
             return;
         }
-        // Anybody can register the key of a running validator with a signature that is none, and that must not stop it.
+        // Anybody can register a running validator's key with an invalid signature, and that must not stop
+        // it.
         let is_rival = why == Malformed::OtherOwner || !self.state.validators.contains_key(&key);
         let word = &mut work.taken.get_or_insert_with(|| taken.clone()).word;
         if matches!(event, RegistryEvent::ValidatorRemoved { .. }) {
@@ -236,16 +251,20 @@ impl Keeper {
         }
     }
 
-    /// What is to be stored of the checkpoint as of block `end`, if that is something new.
-    pub(super) fn taken_at(&self, work: &mut Work, end: BlockRef) -> Option<Taken> {
+    /// The checkpoint record to store as of block `end`, if it has changed.
+    pub(super) fn checkpoint_record_at(
+        &self,
+        work: &mut PendingCommit,
+        end: BlockRef,
+    ) -> Option<CheckpointRecord> {
         let goes_back = self.cursor.is_some_and(|cursor| end.number < cursor.number);
         let mut taken = work.taken.take().or_else(|| self.taken.as_ref().filter(|_| goes_back).cloned())?;
         taken.word.move_to(end.number, end.number.saturating_sub(UNDO_BLOCKS));
         Some(taken).filter(|taken| Some(taken) != self.taken.as_ref())
     }
 
-    /// What a reading of the whole history says of the checkpoint. Reads all rows of its archive.
-    pub(super) fn audited(&self, other: &Self, difference: &Difference) -> Option<Taken> {
+    /// The checkpoint record with the audit's result. Reads all rows of `other`'s archive.
+    pub(super) fn audited(&self, other: &Self, difference: &Difference) -> Option<CheckpointRecord> {
         let taken = self.taken.as_ref().filter(|taken| taken.word().is_some())?;
         let is_same = match other.archive.head_at(taken.block, taken.block_hash) {
             Ok(head) => Some(head.digest == taken.digest),
@@ -255,7 +274,7 @@ impl Keeper {
         };
         let finding = is_same
             .map_or(Finding::OtherBlock, |same| if same { Finding::Same } else { Finding::OtherState });
-        Some(Taken {
+        Some(CheckpointRecord {
             finding,
             word: Word::default(),
             unclaimed: Vec::new(),
@@ -266,7 +285,7 @@ impl Keeper {
     }
 }
 
-/// The encrypted share at this place of the committee; a removed registration has none.
+/// The encrypted share at index `at` of the committee; a removed registration has none.
 fn ciphertext(row: &Registration, at: usize) -> Option<&[u8]> {
     ShareBlob::split(&row.shares, row.operators.len())?.ciphertexts().nth(at)
 }

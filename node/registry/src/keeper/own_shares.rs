@@ -1,5 +1,5 @@
-//! Whose our shares are while the registry rests on a checkpoint: what receipts add to its word, what the signing history is told, and what
-//! the audit corrects there.
+//! Decides which validator each of our shares belongs to until a checkpoint is audited: by receipts, the
+//! signing history, and finally the audit's corrections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use checkpoint::{Registration, Row, Standing};
 use contracts_abi::RegistryEvent;
 use types::{Address, OperatorId, Root};
 
-use super::work::Work;
+use super::work::PendingCommit;
 use super::{Keeper, KeeperError, Report, Result};
 use crate::state::faults::{self, ShareFault};
 use crate::state::ports::SharePlace;
@@ -17,9 +17,9 @@ use crate::state::rows::ShareRow;
 use crate::state::set::{ShareProofs, ValidatorSet};
 use crate::state::word::{UnprovenShares, Word};
 use crate::state::{Change, Changed, State};
-use crate::storage::basis::Taken;
+use crate::storage::basis::CheckpointRecord;
 
-/// Those of these owners whose fee recipient is not known to be their choice, each with it.
+/// The `owners` whose fee recipient is not proven to be their choice, with that recipient.
 pub(super) fn unproven_recipients(
     state: &State,
     word: &Word,
@@ -30,8 +30,8 @@ pub(super) fn unproven_recipients(
 }
 
 impl Keeper {
-    /// The checkpoint, while the registry rests on it.
-    fn resting_on(&self) -> Option<&Taken> {
+    /// The checkpoint, until it has been audited.
+    fn unaudited_checkpoint(&self) -> Option<&CheckpointRecord> {
         self.taken.as_ref().filter(|taken| taken.word().is_some())
     }
 
@@ -47,32 +47,38 @@ impl Keeper {
 
     /// The owners whose fee recipient lacks its proof; `None` if no proof of any kind is missing.
     pub(crate) fn lacks_proofs(&self) -> Option<BTreeMap<Address, Address>> {
-        let taken = self.resting_on()?;
+        let taken = self.unaudited_checkpoint()?;
         let recipients = unproven_recipients(&self.state, &taken.word, self.own_owners());
         let lacks_share = taken.receipts.iter().flat_map(Receipts::unproven).next().is_some();
         (lacks_share || !recipients.is_empty()).then_some(recipients)
     }
 
-    /// A search for the proofs that are missing, and the operator that they are of.
+    /// Prepares a search for the missing proofs; also returns our operator id.
     pub(crate) fn search(&self) -> Option<(Search, OperatorId)> {
-        let (recipients, receipts) = (self.lacks_proofs()?, self.resting_on()?.receipts.clone());
+        let (recipients, receipts) = (self.lacks_proofs()?, self.unaudited_checkpoint()?.receipts.clone());
         let (contract, last) = (self.setup.rules.contract, self.cursor?.number);
         Some((Search::new(receipts.unwrap_or_default(), contract, last, recipients), self.own_operator()?))
     }
 
-    /// Takes over what was proven of the checkpoint with this digest, and arms the shares that may sign now. They get the floor of a
-    /// registration at `time`, that of the cursor: unlike one by the clock, it can be stored while no beacon node answers.
+    /// Stores the proofs found for the checkpoint with this digest, and arms the shares that may now sign.
+    /// Their floor is that of a registration at `time`, the cursor's: unlike one from the clock, it can be
+    /// stored while no beacon node responds.
     pub(crate) fn take_proofs(&mut self, digest: Root, found: Search, time: u64) -> Result<Report> {
-        let Some(mut taken) = self.resting_on().filter(|taken| taken.digest == digest).cloned() else {
+        let Some(mut taken) = self.unaudited_checkpoint().filter(|taken| taken.digest == digest).cloned()
+        else {
             return Ok(Report::default());
         };
         taken.add_proofs(found);
         let returned = self.state.shares.keys().map(|validator| (*validator, time)).collect();
-        self.commit_taken(taken, Work { returned, ..Work::default() })
+        self.commit_checkpoint_record(taken, PendingCommit { returned, ..PendingCommit::default() })
     }
 
-    /// Commits what is new of the checkpoint, at the cursor.
-    pub(super) fn commit_taken(&mut self, taken: Taken, mut work: Work) -> Result<Report> {
+    /// Commits the checkpoint's record at the cursor.
+    pub(super) fn commit_checkpoint_record(
+        &mut self,
+        taken: CheckpointRecord,
+        mut work: PendingCommit,
+    ) -> Result<Report> {
         (work.taken, work.has_own_archive) = (Some(taken), true);
         if let Some(end) = self.cursor {
             self.replace_state(&mut work, end, self.proven)?;
@@ -80,14 +86,15 @@ impl Keeper {
         Ok(work.report)
     }
 
-    /// Whether an earlier version took the checkpoint, which did not note the registrations that name us.
+    /// Whether the checkpoint was loaded by an older version, which did not list our registrations.
     pub(crate) fn lacks_listing(&self) -> bool {
-        self.resting_on().is_some_and(|taken| taken.receipts.is_none() && !taken.word.is_operator_new)
+        self.unaudited_checkpoint()
+            .is_some_and(|taken| taken.receipts.is_none() && !taken.word.is_operator_new)
     }
 
-    /// Finds those registrations in the archive, which is the checkpoint and the logs after it. Reads all its rows.
+    /// Lists our registrations from the archive (the checkpoint and the logs after it). Reads all its rows.
     pub(crate) fn list_from_archive(&mut self) -> Result<Report> {
-        let (Some(mut taken), Some(end)) = (self.resting_on().cloned(), self.cursor) else {
+        let (Some(mut taken), Some(end)) = (self.unaudited_checkpoint().cloned(), self.cursor) else {
             return Ok(Report::default());
         };
         let own = self.own_operator().map(OperatorId::get);
@@ -104,7 +111,7 @@ impl Keeper {
             return Ok(Report::default());
         }
         rows.sort_by_key(|row| (row.block, row.position));
-        let (mut receipts, mut work) = (Receipts::new(own, taken.block), Work::default());
+        let (mut receipts, mut work) = (Receipts::new(own, taken.block), PendingCommit::default());
         for row in rows {
             if row.block <= taken.block {
                 receipts.list(&row, |place| taken.word.is_proven(place));
@@ -113,19 +120,23 @@ impl Keeper {
             {
                 let place = SharePlace { validator: row.key, share };
                 receipts.add_later(place, row.owner);
-                work.changes.extend(self.unless_combining(&place, &taken.word));
+                work.changes.extend(self.disable_unless_combining(&place, &taken.word));
             }
         }
         taken.receipts = Some(receipts);
-        self.commit_taken(taken, work)
+        self.commit_checkpoint_record(taken, work)
     }
 
-    /// The change that makes a share from the logs unusable, if its keys do not combine: a copy of a whole sharing never does.
-    fn unless_combining(&self, place: &SharePlace, word: &Word) -> Option<Change> {
+    /// A change that disables a share from the logs if the share keys do not combine, as a copied set of
+    /// shares never does.
+    fn disable_unless_combining(&self, place: &SharePlace, word: &Word) -> Option<Change> {
         let row = self.state.validators.get(&place.validator)?;
         let before = self.state.shares.get(&place.validator).filter(|share| share.usable)?;
         let needs_proof = word.unproven == UnprovenShares::Hold && !word.is_proven(place);
-        if !needs_proof || row.share_of(self.own_operator()?) != Some(place.share) || faults::combine(row) {
+        if !needs_proof
+            || row.share_of(self.own_operator()?) != Some(place.share)
+            || faults::share_keys_combine(row)
+        {
             return None;
         }
         let after =
@@ -134,10 +145,11 @@ impl Keeper {
         Some(Change::Share(Changed { key: place.validator, before, after }))
     }
 
-    /// Notes a fee recipient that an owner chooses after the checkpoint. Of its earlier ones the last stays, which a reorg may bring back.
-    pub(super) fn notice_recipient(&self, event: &RegistryEvent, work: &mut Work) {
+    /// Records a fee recipient set after the checkpoint. Also keeps the owner's previous one, which a reorg
+    /// may bring back.
+    pub(super) fn notice_recipient(&self, event: &RegistryEvent, work: &mut PendingCommit) {
         if let (RegistryEvent::FeeRecipientAddressUpdated { owner, recipient }, Some(taken)) =
-            (event, self.resting_on())
+            (event, self.unaudited_checkpoint())
         {
             let chosen = &mut work.taken.get_or_insert_with(|| taken.clone()).word.recipients;
             let last = self.state.owners.get(owner).map(|row| row.fee_recipient);
@@ -147,8 +159,9 @@ impl Keeper {
         }
     }
 
-    /// Decides anew which shares are proven, and tells the signing history of those. Of the others it is not told, unless they are trusted.
-    pub(super) fn judge_shares(&mut self, work: &mut Work) -> Result<()> {
+    /// Re-evaluates which shares are proven, and records them in the signing history. Unproven shares are
+    /// recorded only if trusted.
+    pub(super) fn update_proven_shares(&mut self, work: &mut PendingCommit) -> Result<()> {
         let taken = work.taken.as_ref().or(self.taken.as_ref().filter(|_| !work.given.is_empty()));
         let Some(mut taken) = taken.filter(|taken| taken.word().is_some()).cloned() else { return Ok(()) };
         if let Some(receipts) = &mut taken.receipts {
@@ -156,8 +169,8 @@ impl Keeper {
             for place in from_logs {
                 let owner = self.state.validators.get(&place.validator).map(|row| row.owner);
                 receipts.add_later(*place, owner.unwrap_or_default());
-                if let Some(change) = self.unless_combining(place, &taken.word) {
-                    self.state.absorb(&change);
+                if let Some(change) = self.disable_unless_combining(place, &taken.word) {
+                    self.state.apply_change(&change);
                     work.changes.push(change);
                 }
             }
@@ -181,7 +194,7 @@ impl Keeper {
     }
 
     /// The owners of registrations that were never proven, and are removed by now.
-    fn lost_owners(&self, taken: &Taken) -> BTreeSet<Address> {
+    fn lost_owners(&self, taken: &CheckpointRecord) -> BTreeSet<Address> {
         let own = self.own_operator();
         let is_there = |entry: &&Entry| match entry.share {
             Some(share) => self.state.validators.get(&entry.validator).is_some_and(|row| {
@@ -193,9 +206,9 @@ impl Keeper {
         unproven.filter(|entry| !is_there(entry)).map(|entry| entry.owner).collect()
     }
 
-    /// Marks the shares that the checkpoint's word is not enough for, and counts them.
+    /// Disables the shares that may not sign on the checkpoint alone, and counts them.
     pub(super) fn hold_back(&self, set: &mut ValidatorSet) {
-        let Some(taken) = self.resting_on() else { return };
+        let Some(taken) = self.unaudited_checkpoint() else { return };
         let (word, lost) = (&taken.word, self.lost_owners(taken));
         let owners = set.own_active().map(|(row, _)| row.owner);
         let unproven_recipients = unproven_recipients(&self.state, word, owners).into_keys().collect();
@@ -217,18 +230,20 @@ impl Keeper {
         set.proofs = proofs;
     }
 
-    /// Notes whose these shares are, and returns those that are another validator's. An audit goes by what it has read itself.
+    /// Records each share's validator, and returns the shares that are another validator's. An audit uses its
+    /// own records.
     pub(super) fn claim(&mut self, given: &[SharePlace]) -> Result<Vec<SharePlace>> {
         let foreign = self.setup.armer.claim(given).map_err(KeeperError::Arm)?;
         Ok(self.firsts.as_mut().map_or(foreign, |firsts| firsts.claim(given)))
     }
 
-    /// False for an audit that was begun as another reading, or by an earlier version.
+    /// False for an audit that began as a plain resync, or in an earlier version.
     pub(crate) const fn knows_firsts(&self) -> bool {
         !self.setup.is_audit || self.firsts.is_some()
     }
 
-    /// Corrects the signing history by an audit. Until its state is committed, a restart may undo that, and then does it again.
+    /// Applies an audit's corrections to the signing history. A restart before the commit may undo them, and
+    /// then redoes them.
     pub(super) fn rebind(&self, audit: &Self) -> Result<()> {
         let Some(firsts) = &audit.firsts else { return Ok(()) };
         self.setup.armer.rebind(&firsts.places()).map_err(KeeperError::Arm)

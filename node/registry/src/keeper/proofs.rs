@@ -1,10 +1,10 @@
 //! Owner-nonce signatures of a range of blocks, verified together (about half the cost of one by one).
 //!
-//! Which nonce a registration is judged by does not depend on whether the ones before it were accepted: every decodable
-//! registration of an owner uses up one. So the nonces of a range are known before any of its events is applied, and before the blocks ahead of it
-//! are: its signatures are verified while those are written.
+//! The nonce that a registration is checked against does not depend on whether earlier ones were accepted:
+//! every decodable registration of an owner uses up one. So a range's nonces are known before it or the
+//! preceding blocks are applied, and its signatures are verified while those blocks are written.
 //!
-//! A history that is read twice is verified once ([`Verdicts`]).
+//! A resync reuses the first sync's results ([`SignatureCache`]).
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -21,42 +21,43 @@ use crate::keeper::Range;
 use crate::state::State;
 use crate::state::rows::OwnerRow;
 
-/// Claims that are worth a thread.
-const LEAST_PART: usize = 16;
-/// Verdicts that are remembered, in 17 MiB. Further claims are verified again.
-const VERDICTS_MOST: usize = 450_000;
+/// Least signatures per thread.
+const MIN_PER_THREAD: usize = 16;
+/// Size limit of the signature cache (17 MiB). The rest are verified again.
+const MAX_CACHED: usize = 450_000;
 
-/// Key, signature, owner and nonce: the signature is said to tie the key to the others.
-type Claimed = (PublicKeyBytes, SignatureBytes, Address, u16);
+/// A registration's validator key, signature, owner and nonce.
+type SignedFields = (PublicKeyBytes, SignatureBytes, Address, u16);
 
-/// What came of the claims of one reading, for the next one. A claim is known by all that it says, so a nonce that differs there is judged anew.
+/// Cache of signature check results, shared between syncs. Keyed by all inputs, so a registration with a
+/// different nonce is verified again.
 #[derive(Debug, Default)]
-pub(crate) struct Verdicts {
+pub(crate) struct SignatureCache {
     known: Mutex<HashMap<[u8; 32], bool>>,
-    /// Claims that were not known.
+    /// Number of cache misses.
     #[cfg(test)]
     pub verified: std::sync::atomic::AtomicUsize,
 }
 
-impl Verdicts {
-    fn name((key, signature, owner, nonce): &Claimed) -> [u8; 32] {
+impl SignatureCache {
+    fn cache_key((key, signature, owner, nonce): &SignedFields) -> [u8; 32] {
         let hash = Sha256::new().chain_update(key.0).chain_update(signature.0).chain_update(owner);
         hash.chain_update(nonce.to_le_bytes()).finalize().into()
     }
 
-    fn get(&self, claimed: &Claimed) -> Option<bool> {
-        self.known.lock().get(&Self::name(claimed)).copied()
+    fn get(&self, claimed: &SignedFields) -> Option<bool> {
+        self.known.lock().get(&Self::cache_key(claimed)).copied()
     }
 
-    fn remember(&self, judged: &[(Claimed, bool)]) {
+    fn remember(&self, judged: &[(SignedFields, bool)]) {
         #[cfg(test)]
         self.verified.fetch_add(judged.len(), std::sync::atomic::Ordering::SeqCst);
         let mut known = self.known.lock();
-        let room = VERDICTS_MOST.saturating_sub(known.len());
-        known.extend(judged.iter().take(room).map(|(claimed, holds)| (Self::name(claimed), *holds)));
+        let room = MAX_CACHED.saturating_sub(known.len());
+        known.extend(judged.iter().take(room).map(|(claimed, holds)| (Self::cache_key(claimed), *holds)));
     }
 
-    /// No further reading is to come.
+    /// Clears the cache.
     pub(crate) fn forget(&self) {
         *self.known.lock() = HashMap::new();
     }
@@ -65,26 +66,26 @@ impl Verdicts {
 /// The nonces of the next registrations.
 #[derive(Clone, Debug)]
 pub(crate) struct NextNonces {
-    /// As they were committed.
+    /// Committed nonces.
     owners: Arc<BTreeMap<Address, OwnerRow>>,
-    /// After blocks that are not applied yet.
+    /// Nonces after unapplied blocks.
     ahead: HashMap<Address, u16>,
-    verdicts: Arc<Verdicts>,
+    verdicts: Arc<SignatureCache>,
 }
 
 impl NextNonces {
-    pub(crate) fn of(state: &State, verdicts: &Arc<Verdicts>) -> Self {
+    pub(crate) fn of(state: &State, verdicts: &Arc<SignatureCache>) -> Self {
         Self { owners: Arc::clone(&state.owners), ahead: HashMap::new(), verdicts: Arc::clone(verdicts) }
     }
 
-    /// The nonce of an owner's next registration, which uses it up.
+    /// Returns an owner's next nonce, and advances it.
     fn take(&mut self, owner: &Address) -> u16 {
         let committed = || self.owners.get(owner).map_or(0, |row| row.next_nonce);
         let next = self.ahead.entry(*owner).or_insert_with(committed);
         std::mem::replace(next, next.wrapping_add(1))
     }
 
-    /// The registrations of the next range, and the nonce that each is judged by.
+    /// Lists a range's registrations with their nonces, advancing the nonces.
     fn follow<'r>(&mut self, range: &'r Range) -> Vec<Registration<'r>> {
         let mut registrations = Vec::new();
         for at in range.blocks.iter().flat_map(|block| &block.events) {
@@ -96,26 +97,26 @@ impl NextNonces {
         registrations
     }
 
-    /// Those after a range that is about to be applied.
+    /// The nonces as they will be after `range`.
     pub(crate) fn after(mut self, range: &Range) -> Self {
         self.follow(range);
         self
     }
 }
 
-/// What the registrations of a range claim, and whether it holds.
+/// Signature check results for the registrations of a range.
 #[derive(Debug)]
-pub(crate) struct OwnerNonces(HashMap<Claimed, bool>);
+pub(crate) struct OwnerNonces(HashMap<SignedFields, bool>);
 
-/// A claim with the points of key and signature, if they are some.
+/// A signature to check, with its curve points if they are valid.
 struct Claim {
-    claimed: Claimed,
+    claimed: SignedFields,
     root: Root,
     points: Option<(PublicKey, Signature)>,
 }
 
 impl OwnerNonces {
-    /// Verifies what the registrations of a range claim, on so many threads.
+    /// Verifies the registration signatures of a range on `threads` threads.
     pub(crate) fn verify(mut nonces: NextNonces, range: &Range, threads: usize) -> Self {
         let (mut registrations, mut known) = (nonces.follow(range), HashMap::new());
         registrations.retain(|registration| {
@@ -124,14 +125,15 @@ impl OwnerNonces {
             known.extend(verdict.map(|holds| (claimed, holds)));
             verdict.is_none()
         });
-        let part = registrations.len().div_ceil(threads.max(1)).max(LEAST_PART);
+        let part = registrations.len().div_ceil(threads.max(1)).max(MIN_PER_THREAD);
         let mut parts = registrations.chunks(part);
         let first = parts.next().unwrap_or_default();
         let judged = std::thread::scope(|scope| {
-            let others: Vec<_> = parts.map(|part| (part, scope.spawn(move || judge(part)))).collect();
-            let mut judged = judge(first);
-            // A thread that failed is no reason to refuse what it was to verify.
-            let done = others.into_iter().map(|(part, thread)| thread.join().unwrap_or_else(|_| judge(part)));
+            let others: Vec<_> = parts.map(|part| (part, scope.spawn(move || verify_batch(part)))).collect();
+            let mut judged = verify_batch(first);
+            // If a thread panicked, verify its part here; do not reject it.
+            let done =
+                others.into_iter().map(|(part, thread)| thread.join().unwrap_or_else(|_| verify_batch(part)));
             done.for_each(|part| judged.extend(part));
             judged
         });
@@ -140,7 +142,7 @@ impl OwnerNonces {
         Self(known)
     }
 
-    /// Whether the signature ties the validator key to this owner and nonce. What was not foreseen is verified now.
+    /// Whether the signature ties the validator key to this owner and nonce. Verifies it now if not cached.
     pub(crate) fn holds(
         &self,
         key: &PublicKeyBytes,
@@ -153,8 +155,8 @@ impl OwnerNonces {
     }
 }
 
-/// Whether each of the claims holds.
-fn judge(registrations: &[Registration<'_>]) -> Vec<(Claimed, bool)> {
+/// Batch-verifies the signatures.
+fn verify_batch(registrations: &[Registration<'_>]) -> Vec<(SignedFields, bool)> {
     let claims: Vec<Claim> = registrations.iter().filter_map(Registration::claim).collect();
     let items: Vec<(Root, SignedBy<'_>)> = claims.iter().filter_map(Claim::item).collect();
     let mut holds = bls::verify_distinct(&items, &mut rand::rng()).into_iter();
@@ -169,7 +171,7 @@ impl Claim {
     }
 }
 
-/// What a registration says, and the nonce that it is judged by.
+/// A registration's fields, and the nonce it is checked against.
 struct Registration<'a> {
     owner: &'a Address,
     nonce: u16,
@@ -178,7 +180,7 @@ struct Registration<'a> {
 }
 
 impl Registration<'_> {
-    fn claimed(&self) -> Option<Claimed> {
+    fn claimed(&self) -> Option<SignedFields> {
         let key = PublicKeyBytes::try_from(self.public_key).ok()?;
         let signature = SignatureBytes(*self.shares.first_chunk::<SHARES_PREFIX_LEN>()?);
         Some((key, signature, *self.owner, self.nonce))

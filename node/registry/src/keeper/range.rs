@@ -31,27 +31,27 @@ pub(crate) struct EventAt {
 /// Blocks after the cursor, up to and including `end`.
 #[derive(Debug)]
 pub(crate) struct Range {
-    /// Those with logs, in order.
+    /// Blocks with logs, sorted.
     pub blocks: Vec<EventBlock>,
     pub end: BlockRef,
-    /// Every block was held against its header.
+    /// All blocks verified against headers.
     pub is_proven: bool,
-    /// Blocks of which the client had left logs out of its first answer.
+    /// Number of blocks for which the client at first omitted logs.
     pub holes: usize,
 }
 
-/// What came of a range.
+/// A range's outcome.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Report {
     pub changed: bool,
     pub skipped: u64,
     pub tally: Tally,
     pub exits: Vec<ExitRequest>,
-    /// Owners of validators of ours whose fees go elsewhere now.
+    /// Fee recipient changes by our validators' owners.
     pub recipients: Vec<RecipientChange>,
 }
 
-/// Why a range was not applied; nothing of it stays.
+/// Why a range was not applied; it leaves no trace.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum KeeperError {
     #[error(transparent)]

@@ -11,49 +11,50 @@ use crate::state::apply::Malformed;
 use crate::state::ports::{ShareKey, SharePlace};
 use crate::state::{Change, Changed};
 use crate::storage::activity::{Activity, Entry};
-use crate::storage::basis::Taken;
+use crate::storage::basis::CheckpointRecord;
 use crate::storage::db::{LogPlace, UndoBlock};
 use crate::storage::origin::{Milestone, Origin};
 
-/// What a range of blocks has done so far.
+/// Uncommitted effects of a block range.
 #[derive(Default)]
-pub(super) struct Work {
+pub(super) struct PendingCommit {
     pub changes: Vec<Change>,
     pub undo: BTreeMap<u64, UndoBlock>,
     pub forgotten: Vec<u64>,
     pub skipped: Vec<(LogPlace, Malformed, Root)>,
     pub secrets: BTreeMap<SharePlace, ShareKey>,
-    /// Shares that registrations gave us, in their order.
+    /// Our shares from registrations, in chain order.
     pub given: Vec<SharePlace>,
     /// When validators were added or reactivated, in Unix seconds: the last time, if it was more than once.
     pub returned: BTreeMap<PublicKeyBytes, u64>,
-    /// Validators whose shares are armed anew, though no change gives them to us.
+    /// Validators whose shares are rearmed although no change assigns them to us.
     pub again: BTreeSet<PublicKeyBytes>,
-    /// Our operator was removed (true), or is there (false); none if nothing changed about that.
+    /// Whether our operator is now removed; `None` if that did not change.
     pub removal: Option<bool>,
     /// A registration that names our operator was skipped for its nonce or an unknown operator.
     pub skipped_own_registration: bool,
-    /// What was found out about the snapshot that the registry began from.
+    /// The result of verifying the snapshot the registry started from.
     pub origin: Option<Origin>,
-    /// The block that is to be remembered is reached.
+    /// The milestone block and digest, if reached.
     pub milestone: Option<Milestone>,
     /// The events that took effect.
     pub entries: Vec<(LogPlace, Arc<Entry>)>,
-    /// The events of another reading, which replace ours.
+    /// Events of a resync, which replace ours.
     pub activity: Option<Activity>,
-    /// What is new of the checkpoint that the registry was taken from.
-    pub taken: Option<Taken>,
-    /// For the archive, each with its block.
+    /// The checkpoint's updated record, if it has changed.
+    pub taken: Option<CheckpointRecord>,
+    /// Archive changes, with their block.
     pub facts: Vec<(u64, Fact)>,
-    /// The blocks were not held against their headers, or come after a snapshot, so no checkpoint is written from them.
+    /// The blocks were not verified against headers, or follow a snapshot, so no checkpoint is written from
+    /// them.
     pub may_lack_events: bool,
-    /// No blocks are applied or taken back: the caller looks after the archive.
+    /// No blocks are applied or undone: the caller updates the archive.
     pub has_own_archive: bool,
     pub report: Report,
 }
 
-impl Work {
-    /// Notices whether our operator went or came.
+impl PendingCommit {
+    /// Records if our operator came or went.
     pub fn notice_removal(&mut self, changes: &[Change], own_text: &[u8]) {
         for change in changes {
             let Change::Operator(Changed { before, after, .. }) = change else { continue };
@@ -64,9 +65,15 @@ impl Work {
         }
     }
 
-    /// Keeps what a registration's share is armed with, and forgets the exits that a removal makes void.
-    pub fn notice(&mut self, changes: &[Change], secret: Option<(SharePlace, ShareKey)>, timestamp: u64) {
-        self.returned.extend(returned(changes).into_iter().map(|validator| (validator, timestamp)));
+    /// Records reactivations and our new share's key, and voids the exits of removed validators.
+    pub fn record_changes(
+        &mut self,
+        changes: &[Change],
+        secret: Option<(SharePlace, ShareKey)>,
+        timestamp: u64,
+    ) {
+        self.returned
+            .extend(activated_validators(changes).into_iter().map(|validator| (validator, timestamp)));
         for validator in changes.iter().filter_map(lost_share) {
             let void = self.report.exits.iter_mut().filter(|exit| exit.validator == validator);
             void.for_each(|exit| exit.own = false);
@@ -86,8 +93,8 @@ pub(super) fn lost_share(change: &Change) -> Option<PublicKeyBytes> {
     }
 }
 
-/// Validators that were added or reactivated: their shares are armed anew, even when they were armed all the time.
-pub(super) fn returned(changes: &[Change]) -> BTreeSet<PublicKeyBytes> {
+/// Validators that were added or reactivated: their shares are rearmed, even if they stayed armed throughout.
+pub(super) fn activated_validators(changes: &[Change]) -> BTreeSet<PublicKeyBytes> {
     let returned = |change: &Change| match change {
         Change::Validator(changed) => {
             let active = changed.after.as_ref().is_some_and(|row| !row.liquidated);

@@ -1,4 +1,4 @@
-//! Two states of one registry, held against each other.
+//! Compares two states of one registry.
 
 use types::{Address, OperatorId, PublicKeyBytes};
 
@@ -6,12 +6,12 @@ use super::Snapshot;
 use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Changed, changes};
 
-/// One entry that is not the same in both.
+/// An entry that differs between states.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference<K> {
-    /// Which one.
+    /// Its key.
     pub key: K,
-    /// What of it: "missing" in the first state, "surplus" there, or the names of what differs.
+    /// "missing" or "surplus" in the first state, or the names of the fields that differ.
     pub what: Vec<&'static str>,
 }
 
@@ -35,7 +35,7 @@ impl Differences {
 }
 
 impl Snapshot {
-    /// What is otherwise here than in `truth`.
+    /// Lists the differences from `truth`.
     #[must_use]
     pub fn differences(&self, truth: &Self) -> Differences {
         let (ours, truth) = (&self.state, &truth.state);
@@ -65,17 +65,20 @@ fn differences<K: Ord + Copy, V>(
 }
 
 /// The names whose values differ.
-fn named(parts: &[(&'static str, bool)]) -> Vec<&'static str> {
+fn differing_fields(parts: &[(&'static str, bool)]) -> Vec<&'static str> {
     parts.iter().filter(|(_, differs)| *differs).map(|(name, _)| *name).collect()
 }
 
 fn operator(ours: &OperatorRow, truth: &OperatorRow) -> Vec<&'static str> {
-    named(&[("owner", ours.owner != truth.owner), ("public key", ours.public_text != truth.public_text)])
+    differing_fields(&[
+        ("owner", ours.owner != truth.owner),
+        ("public key", ours.public_text != truth.public_text),
+    ])
 }
 
 fn validator(ours: &ValidatorRow, truth: &ValidatorRow) -> Vec<&'static str> {
     let operators = ours.operators() != truth.operators();
-    named(&[
+    differing_fields(&[
         ("owner", ours.owner != truth.owner),
         ("operators", operators),
         ("shares", !operators && ours.committee != truth.committee),
@@ -84,7 +87,7 @@ fn validator(ours: &ValidatorRow, truth: &ValidatorRow) -> Vec<&'static str> {
 }
 
 fn owner(ours: &OwnerRow, truth: &OwnerRow) -> Vec<&'static str> {
-    named(&[
+    differing_fields(&[
         ("fee recipient", ours.fee_recipient != truth.fee_recipient),
         ("next nonce", ours.next_nonce != truth.next_nonce),
     ])

@@ -11,12 +11,12 @@ use super::{Result, SnapshotError};
 
 /// Opens a copy of the registry and reads from it.
 pub(super) fn with<R>(data: &Path, read: impl Fn(&RegistryDb) -> Result<R>) -> Result<R> {
-    let copy = temporary_folder()?;
+    let copy = temporary_dir()?;
     read(&RegistryDb::open_copy(data, copy.path())?)
 }
 
-/// A folder of ours that only we may enter, removed in the end.
-pub(super) fn temporary_folder() -> Result<TempDir> {
+/// Creates a private directory that is removed on drop.
+pub(super) fn temporary_dir() -> Result<TempDir> {
     let made = tempfile::Builder::new()
         .prefix("capstan-registry-")
         .permissions(Permissions::from_mode(0o700))

@@ -7,45 +7,45 @@ use types::Root;
 
 use crate::error::RegistryError;
 
-/// Why a state could not be read, written or begun from.
+/// Why a snapshot can't be read, written or restored.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
     /// The database.
     #[error(transparent)]
     Registry(#[from] RegistryError),
-    /// The data folder could not be copied.
+    /// Copying the database failed.
     #[error(
         "the registry in the data directory could not be copied to {to}: {source}; check space and permissions"
     )]
     Copy {
-        /// Where to.
+        /// Target.
         to: String,
         /// Why.
         source: io::Error,
     },
-    /// The execution clients did not tell the history.
+    /// Syncing from the execution clients failed.
     #[error("the contract's history could not be read from the execution clients: {reason}")]
     Clients {
-        /// What was wrong last.
+        /// The last problem.
         reason: String,
     },
-    /// Nothing was read yet.
+    /// Nothing is synced.
     #[error("the registry has not synced any blocks yet")]
     Empty,
     /// The block is out of reach.
     #[error("block {wanted} is out of range: the data directory covers blocks {oldest} to {newest}")]
     Block {
-        /// Asked for.
+        /// Requested.
         wanted: u64,
-        /// The oldest there is.
+        /// Oldest available.
         oldest: u64,
-        /// The newest there is.
+        /// Newest available.
         newest: u64,
     },
     /// The file cannot be read or written.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// The file is none, or damaged.
+    /// Not a snapshot, or damaged.
     #[error("invalid or damaged registry snapshot: {0}")]
     File(&'static str),
     /// The snapshot is of another network.
@@ -56,18 +56,18 @@ pub enum SnapshotError {
         /// In the configuration.
         expected: String,
     },
-    /// The data folder has a registry.
+    /// A registry already exists.
     #[error(
         "{path} already exists: a snapshot can only be restored on a node that has not synced yet. To start over, stop the node and move that directory away"
     )]
     Present {
-        /// The registry.
+        /// Its path.
         path: String,
     },
     /// Rows and digest contradict each other.
     #[error("snapshot digest mismatch: computed {found}, the file states {named}")]
     Digest {
-        /// Of the rows.
+        /// Computed.
         found: Root,
         /// In the file.
         named: Root,
@@ -81,7 +81,7 @@ impl From<StoreError> for SnapshotError {
 }
 
 impl SnapshotError {
-    /// True when what was named on the command line cannot be used (exit code 2 of the commands).
+    /// True if the file or block on the command line is unusable (exit code 2 of the commands).
     #[must_use]
     pub const fn is_of_the_file(&self) -> bool {
         matches!(self, Self::Block { .. } | Self::File(_) | Self::Digest { .. })

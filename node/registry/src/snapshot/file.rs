@@ -1,5 +1,5 @@
-//! The file of a snapshot. Integers are little-endian; rows are those of the database (SSZ), in the order of their keys, each behind
-//! its length.
+//! The file of a snapshot. Integers are little-endian; rows are those of the database (SSZ), in the order of
+//! their keys, each behind its length.
 //!
 //! | Part | Bytes |
 //! |---|---|
@@ -9,8 +9,8 @@
 //! | operators, validators, owners: number of rows, rows | 8 + rows, each |
 //! | SHA-256 of everything before | 32 |
 //!
-//! Whoever made the file may be a stranger: no length is believed before it is held against its bound, rows are read one by one, and what
-//! they are must fit each other and the digest.
+//! The file is untrusted: every length is checked against its limit, rows are read one by one, and they must
+//! be consistent with each other and the digest.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
@@ -25,10 +25,10 @@ use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
 const MAGIC: &[u8; 19] = b"capstan registry 1\n";
-/// The longest file: more than a million validators.
+/// File size limit: over a million validators.
 const MAX_BYTES: u64 = 512 * 1024 * 1024;
 const MAX_NAME: u32 = 64;
-/// The contract takes any text for an operator's key; no transaction of today holds more.
+/// An operator's key can be any text, but no transaction today holds more bytes.
 const MAX_OPERATOR: u32 = 4 * 1024 * 1024;
 /// Thirteen operators make 801 bytes.
 const MAX_VALIDATOR: u32 = 1024;
@@ -38,7 +38,7 @@ impl Snapshot {
     /// Writes the file.
     ///
     /// # Errors
-    /// The file system refuses, or the block's hash is not known.
+    /// Writing fails, or the block's hash is not known.
     pub fn write(&self, to: &mut dyn Write) -> Result<()> {
         let hash = self.block_hash.ok_or(SnapshotError::File("the hash of its block is not known"))?;
         let mut to = Hashed { inner: to, hasher: Sha256::new() };
@@ -56,10 +56,10 @@ impl Snapshot {
         Ok(to.inner.write_all(&sum)?)
     }
 
-    /// Reads a file, whoever made it.
+    /// Reads an untrusted snapshot.
     ///
     /// # Errors
-    /// It is none, damaged, or contradicts itself.
+    /// It is malformed, damaged or inconsistent.
     pub fn read(from: &mut dyn Read) -> Result<Self> {
         let mut from = Source(Hashed { inner: from.take(MAX_BYTES), hasher: Sha256::new() });
         if from.array::<19>()? != *MAGIC {
@@ -106,7 +106,7 @@ fn put_table<'a, R: Encode + 'a>(
     Ok(())
 }
 
-/// Adds up what goes through.
+/// Hashes the bytes passing.
 struct Hashed<I> {
     inner: I,
     hasher: Sha256,
@@ -137,7 +137,7 @@ struct Source<R>(Hashed<R>);
 impl<R: Read> Source<R> {
     fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
         let mut bytes = [0; N];
-        self.0.read_exact(&mut bytes).map_err(short)?;
+        self.0.read_exact(&mut bytes).map_err(truncation_error)?;
         Ok(bytes)
     }
 
@@ -150,7 +150,7 @@ impl<R: Read> Source<R> {
         if length > most {
             return Err(SnapshotError::File("a row exceeds the maximum length"));
         }
-        // Grows with what is there, not with what was promised.
+        // Do not preallocate: the stated length is untrusted.
         let mut bytes = Vec::new();
         let read = (&mut self.0).take(u64::from(length)).read_to_end(&mut bytes)?;
         if u32::try_from(read) != Ok(length) {
@@ -189,7 +189,7 @@ impl<R: Read> Source<R> {
                 if state.operator_with(&row.public_text).is_some() {
                     return Err(SnapshotError::File("two operators have the same key"));
                 }
-                state.absorb(&Change::Operator(Changed::added(row.id, Arc::new(row))));
+                state.apply_change(&Change::Operator(Changed::added(row.id, Arc::new(row))));
                 Ok(())
             },
         )?;
@@ -201,7 +201,7 @@ impl<R: Read> Source<R> {
                 if !COMMITTEE_SIZES.contains(&row.committee.len()) || operators.len() != row.committee.len() {
                     return Err(SnapshotError::File("a validator has an invalid committee"));
                 }
-                state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));
+                state.apply_change(&Change::Validator(Changed::added(row.key, Arc::new(row))));
                 Ok(())
             },
         )?;
@@ -209,7 +209,7 @@ impl<R: Read> Source<R> {
             MAX_OWNER,
             |row: &OwnerRow| row.owner,
             |row| {
-                state.absorb(&Change::Owner(Changed::added(row.owner, row)));
+                state.apply_change(&Change::Owner(Changed::added(row.owner, row)));
                 Ok(())
             },
         )?;
@@ -217,7 +217,7 @@ impl<R: Read> Source<R> {
     }
 }
 
-fn short(error: io::Error) -> SnapshotError {
+fn truncation_error(error: io::Error) -> SnapshotError {
     if error.kind() == io::ErrorKind::UnexpectedEof {
         return SnapshotError::File("the file is truncated");
     }

@@ -1,4 +1,4 @@
-//! A registry that begins from a snapshot; [`crate::storage::origin`] tells what it is good for.
+//! Restores a registry from a snapshot; [`crate::storage::origin`] says how far it is trusted.
 
 use std::fs;
 use std::io;
@@ -9,7 +9,7 @@ use store::{Batch, DatabaseFile, RegistryDb};
 use types::rules::NetworkRules;
 
 use super::{RegistryName, Result, Snapshot, SnapshotError};
-use crate::follower::second_reading::SecondReading;
+use crate::follower::second_reading::Resync;
 use crate::state::{Change, Changed};
 use crate::storage::binding;
 use crate::storage::db::{self, UndoBlock};
@@ -17,15 +17,15 @@ use crate::storage::origin::{self, Finding, Milestone, Origin};
 
 /// Rows in one commit.
 const AT_ONCE: usize = 10_000;
-/// Where the new registry is made, inside the data folder.
+/// Subdirectory in which the new registry is built.
 const STAGING: &str = "registry.new";
 
 impl Snapshot {
-    /// Makes a registry of this state in a data folder that has none, for the operator whose public key is registered as `own_text`.
-    /// It appears whole or not at all.
+    /// Atomically creates a registry with this state in a data directory that has none, for the operator
+    /// whose public key is registered as `own_text`.
     ///
     /// # Errors
-    /// The snapshot is of another registry, there is one already, or the file system refuses.
+    /// The snapshot is for another network, a registry already exists, or file I/O fails.
     pub fn restore(&self, data: &Path, rules: &NetworkRules, own_text: &str) -> Result<()> {
         let expected = RegistryName::of(rules);
         if self.of != expected {
@@ -39,12 +39,12 @@ impl Snapshot {
         if place.try_exists()? {
             return Err(SnapshotError::Present { path: place.display().to_string() });
         }
-        // What an earlier registry left half-read does not know of this snapshot.
-        SecondReading::discard(data);
+        // An earlier registry's unfinished resync knows nothing of this snapshot.
+        Resync::discard(data);
         let staging = data.join(STAGING);
         remove(&staging)?;
         fs::create_dir(&staging)?;
-        let made = self.make(&staging, rules, own_text, BlockRef { number: self.block, hash });
+        let made = self.write_database(&staging, rules, own_text, BlockRef { number: self.block, hash });
         let put = made.and_then(|()| {
             Ok(common::files::publish_new(&staging.join(DatabaseFile::Registry.name()), &place)?)
         });
@@ -52,8 +52,8 @@ impl Snapshot {
         put
     }
 
-    fn make(&self, folder: &Path, rules: &NetworkRules, own_text: &str, end: BlockRef) -> Result<()> {
-        let db = RegistryDb::open(folder)?;
+    fn write_database(&self, dir: &Path, rules: &NetworkRules, own_text: &str, end: BlockRef) -> Result<()> {
+        let db = RegistryDb::open(dir)?;
         binding::check(&db, rules, own_text.as_bytes())?;
         let operators =
             self.state.operators.iter().map(|(key, row)| Change::Operator(Changed::added(*key, row.clone())));
@@ -80,8 +80,8 @@ impl Snapshot {
     }
 }
 
-fn remove(folder: &Path) -> Result<()> {
-    match fs::remove_dir_all(folder) {
+fn remove(dir: &Path) -> Result<()> {
+    match fs::remove_dir_all(dir) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         _ => Ok(()),
     }

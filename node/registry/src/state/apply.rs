@@ -1,8 +1,8 @@
-//! One event, applied: a pure function of the state so far and of chain data.
+//! Applies one event: a pure function of the state so far and of chain data.
 //!
-//! The order of the checks is the published one, because a registration that is refused still uses up the owner's nonce
-//! from the second step on, and the next registration is judged by it. Nothing may be refused here that other nodes accept:
-//! share keys that are no points, shares that do not interpolate and foreign ciphertexts are none of our business.
+//! The checks run in the published order, because from the second step on even a rejected registration uses
+//! up the owner's nonce, which the next one depends on. Nothing that other nodes accept may be rejected here,
+//! so invalid share keys, shares that do not interpolate and other operators' ciphertexts are not checked.
 
 use std::sync::Arc;
 
@@ -16,19 +16,19 @@ use crate::state::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State, cluster_of};
 use keyshares::ShareBlob;
 
-/// What came of an event.
+/// An event's outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The state changed as the event says.
     Applied,
-    /// The event is in order and changes nothing.
+    /// The event is valid and changes nothing.
     Unchanged,
-    /// An exit is asked for.
+    /// An exit is requested.
     Exit {
-        /// Of this validator.
+        /// The validator.
         validator: PublicKeyBytes,
     },
-    /// The event breaks a rule. What it changed until then stays.
+    /// The event breaks a rule. Changes made before that stay.
     Skipped(Malformed),
     /// An event that no node acts upon.
     Ignored,
@@ -41,12 +41,13 @@ pub(crate) struct Applied {
     pub secret: Opened,
 }
 
-/// The usable share of ours that an event brought, if any. After an error nothing is known of it, and the event must not count.
+/// Our usable share in an event, if any. An error means that it could not be checked, and the event must not
+/// be applied.
 pub(crate) type Opened = Result<Option<(SharePlace, ShareKey)>, ArmFailed>;
 
-/// What an event is judged with, besides the state.
-pub(crate) struct Judge<'a> {
-    /// The text of our own operator's key, as it would be registered; `None` where nobody's shares are ours.
+/// Inputs for checking an event, besides the state.
+pub(crate) struct EventContext<'a> {
+    /// Our operator's public key text, as it would be registered; `None` if no shares count as ours.
     pub own_text: Option<&'a [u8]>,
     /// Opens our own shares.
     pub decryptor: &'a dyn ShareOpener,
@@ -54,8 +55,8 @@ pub(crate) struct Judge<'a> {
     pub owner_nonce: &'a dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
 }
 
-/// Applies one event. The changes are not entered into the state.
-pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> Applied {
+/// Computes an event's changes, without modifying the state.
+pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &EventContext<'_>) -> Applied {
     let mut changes = Vec::new();
     let mut secret = Ok(None);
     let outcome = match event {
@@ -73,7 +74,7 @@ pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> 
             validator_removed(state, *owner, public_key, &mut changes)
         }
         RegistryEvent::ValidatorExited { owner, public_key, operator_ids: _ } => {
-            known(state, *owner, public_key).map(|row| Outcome::Exit { validator: row.key })
+            owned_validator(state, *owner, public_key).map(|row| Outcome::Exit { validator: row.key })
         }
         RegistryEvent::ClusterLiquidated { owner, operator_ids, cluster: _ } => {
             Ok(set_liquidated(state, *owner, operator_ids, true, &mut changes))
@@ -128,13 +129,13 @@ struct Registration<'a> {
 fn validator_added(
     state: &State,
     registration: &Registration<'_>,
-    judge: &Judge<'_>,
+    judge: &EventContext<'_>,
     changes: &mut Vec<Change>,
     secret: &mut Opened,
 ) -> Result<Outcome, Malformed> {
     let owner = registration.owner;
     let nonce = state.next_nonce(&owner);
-    changes.push(bump(state, owner));
+    changes.push(bump_nonce(state, owner));
     let (key, blob) = acceptance::registration(
         registration.operator_ids,
         registration.public_key,
@@ -174,7 +175,7 @@ fn own_part<'a>(
 }
 
 /// Uses up one nonce; the first registration of an owner makes it its own fee recipient.
-fn bump(state: &State, owner: Address) -> Change {
+fn bump_nonce(state: &State, owner: Address) -> Change {
     let before = state.owners.get(&owner).copied();
     let row = before.unwrap_or(OwnerRow { owner, fee_recipient: owner, next_nonce: 0 });
     let after = Some(OwnerRow { next_nonce: row.next_nonce.wrapping_add(1), ..row });
@@ -182,7 +183,11 @@ fn bump(state: &State, owner: Address) -> Change {
 }
 
 /// The validator with this key, if it belongs to the owner.
-fn known<'s>(state: &'s State, owner: Address, key: &[u8]) -> Result<&'s Arc<ValidatorRow>, Malformed> {
+fn owned_validator<'s>(
+    state: &'s State,
+    owner: Address,
+    key: &[u8],
+) -> Result<&'s Arc<ValidatorRow>, Malformed> {
     let key = PublicKeyBytes::try_from(key).map_err(|_| Malformed::ValidatorUnknown)?;
     let row = state.validators.get(&key).ok_or(Malformed::ValidatorUnknown)?;
     if row.owner == owner { Ok(row) } else { Err(Malformed::OtherOwner) }
@@ -194,7 +199,7 @@ fn validator_removed(
     key: &[u8],
     changes: &mut Vec<Change>,
 ) -> Result<Outcome, Malformed> {
-    let row = known(state, owner, key)?;
+    let row = owned_validator(state, owner, key)?;
     changes.push(Change::Validator(Changed { key: row.key, before: Some(Arc::clone(row)), after: None }));
     if let Some(share) = state.shares.get(&row.key) {
         changes.push(Change::Share(Changed { key: row.key, before: Some(Arc::clone(share)), after: None }));
@@ -202,7 +207,7 @@ fn validator_removed(
     Ok(Outcome::Applied)
 }
 
-/// Marks all validators of a cluster.
+/// Flags a cluster's validators.
 pub(crate) fn set_liquidated(
     state: &State,
     owner: Address,

@@ -1,8 +1,8 @@
 //! The digest of the state at a block: two nodes that read the same log have the same one.
 //!
-//! SHA-256 over three tables, each as the number of its rows (u64, little-endian) and the SSZ rows in key order: operators (id,
-//! owner, key text), validators (key, owner, committee with share keys, liquidated), owners (owner, fee recipient, next
-//! nonce); then the block number (u64, little-endian).
+//! SHA-256 over three tables, each as the number of its rows (u64, little-endian) and the SSZ rows in key
+//! order: operators (id, owner, key text), validators (key, owner, committee with share keys, liquidated),
+//! owners (owner, fee recipient, next nonce); then the block number (u64, little-endian).
 
 use sha2::{Digest as _, Sha256};
 use ssz::Encode;
@@ -10,7 +10,7 @@ use types::Root;
 
 use crate::state::State;
 
-/// The hash of the rows, waiting for a block number: it is kept as long as no row changes.
+/// The hash state after all rows, before the block number. Cached until a row changes.
 #[derive(Clone)]
 pub(crate) struct RowsDigest(Sha256);
 

@@ -11,7 +11,7 @@ use crate::state::State;
 use crate::state::ports::ShareOpener;
 use crate::state::rows::{Member, ValidatorRow};
 
-/// The check that our own share of a validator does not pass.
+/// Why our own key share of a validator cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ShareFault {
     /// It does not decrypt.
@@ -19,22 +19,22 @@ pub enum ShareFault {
         "the share does not decrypt with this operator's key: it is damaged, or encrypted for another operator"
     )]
     Decrypt,
-    /// It decrypts to something that is no key.
+    /// It decrypts, but not to a secret key.
     #[error("the decrypted share is not a BLS secret key")]
     NoKey,
     /// It decrypts to the key of another share.
     #[error("the decrypted share does not match its registered public key")]
     OtherKey,
-    /// One of the three above. A remote signer does not tell which, as that would help to decrypt other shares.
+    /// The remote signer cannot open it. It does not say why, as that would help to decrypt other shares.
     #[error("the remote signer reports that the share does not decrypt to its registered public key")]
     Rejected,
     /// It was registered for another validator before.
     #[error("the share belongs to another validator (registered earlier)")]
     OtherValidator,
-    /// The share keys that a checkpoint has for the validator are no sharing of its key.
+    /// The checkpoint's share keys for the validator do not combine to its public key.
     #[error("this validator's share public keys in the checkpoint do not combine to its public key")]
     NotCombining,
-    /// The registry rests on a checkpoint, and the contract has the key under another owner too.
+    /// The checkpoint is unaudited, and another owner has registered the same key.
     #[error(
         "another account has registered the same validator key, and a checkpoint cannot prove which registration is valid: remove the \
          other registration, or wait for the audit (CHECKPOINTS.md)"
@@ -52,7 +52,8 @@ pub enum ShareFault {
          execution.history_urls, or have the owner set the fee recipient again (CHECKPOINTS.md)"
     )]
     RecipientUnproven,
-    /// A registration that was never proven is removed. This share may really have been that one's, whose validator may run elsewhere now.
+    /// An unproven registration was removed. This share may really be that validator's, which may now run
+    /// with other operators.
     #[error(
         "a removed validator of this operator was never proven, and this share could be a copy of its share: add a source with proofs to \
          checkpoint.sources, or set execution.history_urls (CHECKPOINTS.md)"
@@ -61,13 +62,13 @@ pub enum ShareFault {
 }
 
 impl ShareFault {
-    /// Whether a receipt can end it.
+    /// Whether a proof can fix it.
     #[must_use]
     pub const fn awaits_proof(self) -> bool {
         matches!(self, Self::Unproven | Self::RecipientUnproven | Self::UnprovenRemoved)
     }
 
-    /// Whether it is a doubt about a checkpoint, which the audit ends at the latest.
+    /// Whether the fault is a doubt about a checkpoint; the audit always ends it.
     #[must_use]
     pub const fn waits(self) -> bool {
         self.awaits_proof() || matches!(self, Self::RegisteredTwice)
@@ -84,8 +85,8 @@ impl From<ShareError> for ShareFault {
     }
 }
 
-/// Whether the share keys of a validator are a sharing of its key.
-pub(crate) fn combine(row: &ValidatorRow) -> bool {
+/// Whether a validator's share keys combine to its public key.
+pub(crate) fn share_keys_combine(row: &ValidatorRow) -> bool {
     let share = |member: &Member| Some((member.operator, PublicKey::from_bytes(&member.share).ok()?));
     let shares: Option<Vec<_>> = row.committee.iter().map(share).collect();
     let threshold = Thresholds::of_size(row.committee.len()).quorum_len();
@@ -93,8 +94,8 @@ pub(crate) fn combine(row: &ValidatorRow) -> bool {
     keys.is_some_and(|(key, shares)| shares_match_validator(&key, &shares, threshold).unwrap_or(false))
 }
 
-/// Finds out again what the rows on disk do not say: why a share is not usable. Those of a checkpoint `must_combine`.
-pub(crate) fn explain(
+/// Recomputes why shares are unusable, which is not stored on disk. A checkpoint's shares `must_combine`.
+pub(crate) fn recompute(
     state: &mut State,
     own: Option<OperatorId>,
     decryptor: &dyn ShareOpener,
@@ -108,7 +109,8 @@ pub(crate) fn explain(
         if let Some(row) = Arc::make_mut(&mut state.shares).get_mut(&validator) {
             // A remote signer that is down is asked again with the next blocks.
             let Ok(opened) = decryptor.check(&row.ciphertext, &key) else { return };
-            let is_apart = must_combine && state.validators.get(&validator).is_some_and(|row| !combine(row));
+            let is_apart =
+                must_combine && state.validators.get(&validator).is_some_and(|row| !share_keys_combine(row));
             let fault = opened.err().unwrap_or(if is_apart {
                 ShareFault::NotCombining
             } else {

@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What the contract does not confirm, though a true history can have it (`deploy/manual/ODD-CLUSTERS.md`).
+/// Harmless mismatches between a checkpoint and the contract (`deploy/manual/ODD-CLUSTERS.md`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Oddities {
-    /// The first few in words, our own clusters before all others.
+    /// Descriptions of the first few, our own clusters first.
     pub named: Vec<String>,
-    /// How many are not named.
+    /// Number of the others.
     pub more: usize,
 }
 

@@ -1,4 +1,4 @@
-//! What the registry needs of others: someone who opens shares, and someone who arms them and keeps what their owners ask for.
+//! The traits that the registry depends on: for decrypting shares, arming them, and storing exit requests.
 
 use crypto::bls::SecretKey;
 use crypto::rsa::{OperatorPrivateKey, ShareError};
@@ -8,9 +8,9 @@ use types::PublicKeyBytes;
 use crate::state::faults::ShareFault;
 use crate::state::set::ExitRequest;
 
-/// Opens our own shares. A pure call: the same bytes give the same answer.
+/// Decrypts our key shares. Pure: the same bytes give the same result.
 pub trait ShareDecryptor: ShareOpener {
-    /// The secret in a ciphertext, if it is that of the registered share key.
+    /// Decrypts a share, and checks it against its registered public key.
     ///
     /// # Errors
     /// [`ShareError`]; the registration is malformed for us then.
@@ -23,7 +23,7 @@ impl ShareDecryptor for OperatorPrivateKey {
     }
 }
 
-/// What a share is armed with.
+/// Key material of a share.
 pub enum ShareKey {
     /// Its secret, to sign in this process.
     Plain(SecretKey),
@@ -31,19 +31,21 @@ pub enum ShareKey {
     Encrypted(Vec<u8>),
 }
 
-/// Tells which of our shares are usable: the operator key itself, or the remote signer that has it. Calls block.
+/// Checks which of our shares are usable, with the operator key or the remote signer that has it. Calls
+/// block.
 pub trait ShareOpener: Send + Sync {
     /// Whether a ciphertext holds the secret of the registered share key.
     ///
     /// # Errors
-    /// Nobody can tell now; the blocks are not applied, and tried again.
+    /// The check cannot be made now; the blocks are retried later.
     fn check(
         &self,
         ciphertext: &[u8],
         registered: &PublicKeyBytes,
     ) -> Result<Result<ShareKey, ShareFault>, ArmFailed>;
 
-    /// For a share that has passed [`Self::check`] before. Needs no remote signer, so that a node starts without one.
+    /// Opens a share that passed [`Self::check`] before. Needs no remote signer, so a node can start without
+    /// one.
     fn reopen(&self, ciphertext: &[u8], registered: &PublicKeyBytes) -> Option<ShareKey>;
 }
 
@@ -70,14 +72,14 @@ pub struct SharePlace {
     pub share: PublicKeyBytes,
 }
 
-/// An opened share on its way to the vault.
+/// An opened share, for the vault to arm.
 pub struct ShareToArm {
     /// Whose.
     pub place: SharePlace,
     /// The secret, plain or encrypted.
     pub secret: ShareKey,
-    /// Unix seconds of the block that gave it to us. `None` when no block did: it is ours
-    /// after a restart, or again because a block that took it away is in the chain no more.
+    /// Unix time of the block that assigned us the share. `None` if no block did: it is armed after a
+    /// restart, or because a reorg undid the block that took it away.
     pub since: Option<u64>,
 }
 
@@ -86,12 +88,12 @@ pub struct ShareToArm {
 pub enum Arming {
     /// They were ours before this process began.
     Resume,
-    /// They were assigned or reactivated now: nothing may be contradicted that was signed elsewhere until now, or is signed by operators who do
-    /// not know of it yet.
+    /// They were just assigned or reactivated, so must not contradict anything signed elsewhere until now, or
+    /// by operators who do not know of it yet.
     Anew,
 }
 
-/// A state of the signing history.
+/// A signing history's version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryVersion {
     /// Identity of the file.
@@ -100,24 +102,25 @@ pub struct HistoryVersion {
     pub generation: Generation,
 }
 
-/// Why shares could not be armed or disarmed, or exits not be written down; it is tried again.
+/// Why arming, disarming or storing exits failed; the operation is retried.
 pub type ArmFailed = Box<dyn std::error::Error + Send + Sync>;
 
-/// What the registry needs of the vault: it makes shares able to sign. Calls block.
+/// The registry's interface to the vault, which lets shares sign. Calls block.
 pub trait Armer: Send + Sync {
-    /// Notes for which validator each of these shares was given to us, in the order of their registrations, durably and idempotently. A share belongs to its
-    /// first validator for ever. Called before [`Armer::arm`], also for what was taken away again since.
+    /// Durably and idempotently records each share's validator, in registration order. A share belongs to its
+    /// first validator for ever. Called before [`Armer::arm`], even for shares that were removed again since.
     ///
-    /// Returns those that belong to another validator: they are not armed.
+    /// Returns the shares that belong to another validator: they are not armed.
     ///
     /// # Errors
-    /// Not all are noted; the blocks are not applied, and tried again.
+    /// Not all were recorded; the blocks are not applied, and are retried.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed>;
 
-    /// Corrects whose these shares are, durably and idempotently: the audit of a checkpoint has read every registration.
+    /// Durably and idempotently corrects each share's validator, after a checkpoint's audit has read every
+    /// registration.
     ///
     /// # Errors
-    /// Not all are corrected; the audit does not end, and it is tried again.
+    /// Not all were corrected; the audit does not end, and is retried.
     fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed>;
 
     /// Makes shares able to sign, durably and idempotently. Called before the validators are published.
@@ -126,26 +129,26 @@ pub trait Armer: Send + Sync {
     /// Nothing was armed; the blocks are not applied, and tried again.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed>;
 
-    /// Takes that ability away. Called once the validators are gone, liquidated, or not ours any more.
+    /// Stops shares from signing, once the validators are removed, liquidated, or no longer ours.
     ///
     /// # Errors
     /// As [`Armer::arm`].
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed>;
 
-    /// Cancels the exits that were asked for of validators which are removed now, durably and idempotently. Called before
+    /// Durably and idempotently cancels the exit requests of validators that were just removed. Called before
     /// [`Armer::keep_exits`].
     ///
     /// # Errors
-    /// They may still stand; the blocks are not applied, and tried again.
+    /// The requests may remain; the blocks are not applied, and are retried.
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
 
-    /// Writes down exits that owners of validators of ours ask for, durably and idempotently. Called before the cursor goes past their
-    /// blocks: the event is read once.
+    /// Durably and idempotently stores exit requests for our validators. Called before the cursor passes
+    /// their blocks, since the event is read only once.
     ///
     /// # Errors
-    /// Not all are written down; the blocks are not applied, and tried again.
+    /// Not all were stored; the blocks are not applied, and are retried.
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed>;
 
-    /// The present state of the history, to be compared at the next start.
+    /// The signing history's version, to compare at the next startup.
     fn history_version(&self) -> HistoryVersion;
 }

@@ -1,7 +1,8 @@
-//! What receipts prove of a checkpoint: that a share was registered for its validator, in which order, and which fee recipient an owner chose.
+//! What receipts prove of a checkpoint: that a share was registered for its validator, in which order, and
+//! which fee recipient an owner chose.
 //!
-//! A receipt shows that an event happened, never that another did not. So a share counts as its validator's only if every other registration
-//! that is known to have it is known to be later (`node/decisions/0125`).
+//! A receipt shows that an event happened, never that another did not. So a share counts as its validator's
+//! only if every other registration that is known to have it is known to be later (`node/decisions/0125`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,21 +16,22 @@ use types::{Address, PublicKeyBytes, Root};
 
 use crate::state::ports::SharePlace;
 
-/// Owns the shares whose first validator cannot be told. It is no key.
+/// Placeholder key for shares whose first validator is unknown.
 pub(crate) const NO_VALIDATOR: PublicKeyBytes = PublicKeyBytes([0xff; 48]);
 
-/// Where an event stands in the chain: block, transaction, and place among the contract's events there.
+/// An event's position: block, transaction, and index among the transaction's contract events.
 type Place = (u64, u32, usize);
 
-/// Who says that a registration exists.
+/// The source of a registration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Kind {
-    /// The checkpoint, as one that counts.
+    /// Accepted, says the checkpoint.
     Accepted,
-    /// The checkpoint, as one that nodes ignore. That may be false, so it needs a receipt too, which tells its share.
+    /// Ignored by nodes, says the checkpoint. That may be false, so it also needs a receipt, which gives its
+    /// share.
     Ignored,
-    /// The checkpoint, as removed. It could as well have left it out, so nothing is lost by believing it.
+    /// Removed, says the checkpoint. It could as well have omitted it, so believing this loses nothing.
     Removed,
     /// A receipt, or logs that were read before the checkpoint was taken.
     Other,
@@ -42,13 +44,13 @@ enum Kind {
 pub(crate) struct Entry {
     kind: Kind,
     pub validator: PublicKeyBytes,
-    /// Ours; none for one that is ignored, until its receipt tells.
+    /// Our share; `None` if ignored, until the receipt shows it.
     pub share: Option<PublicKeyBytes>,
     pub owner: Address,
-    /// By the checkpoint's word, as is `position`: it tells where to look for the receipt.
+    /// As claimed by the checkpoint, like `position`: where to look for the receipt.
     pub block: u64,
     position: u32,
-    /// Of operators and shares.
+    /// Operator and share hash.
     content: Root,
     proven: Option<Place>,
 }
@@ -67,7 +69,7 @@ impl Entry {
         (self.validator, self.share) == (place.validator, Some(place.share))
     }
 
-    /// Whether it is proven, and all these that are of another validator are later.
+    /// Whether this entry is proven, and precedes all entries of other validators.
     fn is_first_of(&self, all: &[&Self]) -> bool {
         let Some(at) = self.proven.filter(|_| matches!(self.kind, Kind::Accepted | Kind::Later)) else {
             return false;
@@ -84,12 +86,13 @@ fn content(operators: &[u64], shares: &[u8]) -> Root {
     keccak256([keccak256(ids).as_slice(), shares].concat())
 }
 
-/// The registrations that name our operator, and which of them are proven. **Bound**: the checkpoint's rows, and events, each of which has cost gas.
+/// The registrations that name our operator, and which of them are proven. **Bound**: the checkpoint's rows,
+/// and events, each of which has cost gas.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Receipts {
-    /// Ours in the checkpoint. Without one, nobody knows which earlier registrations were ours, and nothing is proven.
+    /// Our id in the checkpoint. Without one, our earlier registrations are unknown, and nothing is proven.
     operator: Option<u64>,
-    /// The checkpoint's.
+    /// Checkpoint block.
     block: u64,
     earlier: Vec<Entry>,
     later: Vec<Entry>,
@@ -102,7 +105,8 @@ impl Receipts {
         Self { operator, block, ..Self::default() }
     }
 
-    /// Adds a row of the checkpoint, if it names our operator. One that `is_known` from the logs needs no receipt.
+    /// Adds a row of the checkpoint, if it names our operator. One that `is_known` from the logs needs no
+    /// receipt.
     pub(crate) fn list(&mut self, row: &Registration, is_known: impl Fn(&SharePlace) -> bool) {
         let Some(own) = self.operator.filter(|own| row.operators.contains(own)) else { return };
         let (kind, shares) = match row.standing {
@@ -119,19 +123,20 @@ impl Receipts {
         });
     }
 
-    /// Adds a registration from the logs after the checkpoint, which come in the order of the chain. As in the signing history, a reorg takes none back.
+    /// Adds a registration from the logs after the checkpoint; call in chain order. As in the signing
+    /// history, a reorg does not undo it.
     pub(crate) fn add_later(&mut self, place: SharePlace, owner: Address) {
         if self.operator.is_some() && !self.later.iter().any(|entry| entry.is_of(place)) {
             self.later.push(Entry::proven_at(Kind::Later, place, owner, (u64::MAX, 0, self.later.len())));
         }
     }
 
-    /// The signing history has this share for another validator.
+    /// Records that this share is another validator's.
     pub(crate) fn refuse(&mut self, share: PublicKeyBytes) {
         self.refused.insert(share);
     }
 
-    /// Takes over what a search has proven, which began with a copy of this.
+    /// Adopts the proofs of a search that began with a copy of `self`.
     pub(crate) fn take_over(&mut self, found: Self) {
         self.earlier = found.earlier;
     }
@@ -141,7 +146,8 @@ impl Receipts {
         self.earlier.iter().filter(|entry| entry.lacks_proof())
     }
 
-    /// Each share with its validator, or [`NO_VALIDATOR`] if no receipt can make it any one's. Left out are those that wait for a receipt.
+    /// Maps each share to its first validator, or [`NO_VALIDATOR`] if no receipt can decide that. Omits
+    /// shares that still await a receipt.
     pub(crate) fn firsts(&self) -> BTreeMap<PublicKeyBytes, PublicKeyBytes> {
         let mut by_share = BTreeMap::<_, Vec<&Entry>>::new();
         for (share, entry) in self.earlier.iter().chain(&self.later).filter_map(|it| Some((it.share?, it))) {
@@ -158,17 +164,17 @@ impl Receipts {
     }
 }
 
-/// What an event tells that a search does not know yet.
+/// New information that an event gives a search.
 enum News {
-    /// The receipt of the entry with this number, and our share in it.
+    /// The receipt of the entry at this index, and our share in it.
     Listed(usize, Option<PublicKeyBytes>),
-    /// A share of ours that the checkpoint does not list so.
+    /// A share of ours not listed in the checkpoint.
     Unlisted(SharePlace, Address),
     /// An owner, and its recipient.
     Recipient(Address, Address),
 }
 
-/// The proofs that are missing, as they come in.
+/// A search for missing receipt proofs.
 #[derive(Clone, Debug)]
 pub(crate) struct Search {
     pub receipts: Receipts,
@@ -177,7 +183,7 @@ pub(crate) struct Search {
     last: u64,
     /// Owners with the fee recipient that only the checkpoint names.
     recipients: BTreeMap<Address, Address>,
-    /// The newest choice of each of them that is proven.
+    /// Each owner's newest proven fee recipient.
     chosen: BTreeMap<Address, (Place, Address)>,
 }
 
@@ -191,13 +197,13 @@ impl Search {
         Self { receipts, contract, last, recipients, chosen: BTreeMap::new() }
     }
 
-    /// Owners with their recipient, where that is their newest choice that is proven.
+    /// The owners, with recipient, whose newest proven choice matches the checkpoint.
     pub(crate) fn proven_recipients(&self) -> impl Iterator<Item = (Address, Address)> {
         let chosen = self.chosen.iter().map(|(owner, (_, recipient))| (*owner, *recipient));
         chosen.filter(|(owner, recipient)| self.recipients.get(owner) == Some(recipient))
     }
 
-    /// The other owners.
+    /// Unproven owners.
     pub(crate) fn unproven_owners(&self) -> impl Iterator<Item = Address> {
         let is_open = |(owner, recipient): &(&Address, &Address)| {
             self.chosen.get(*owner).is_none_or(|(_, chosen)| chosen != *recipient)
@@ -205,7 +211,7 @@ impl Search {
         self.recipients.iter().filter(is_open).map(|(owner, _)| *owner)
     }
 
-    /// The block to ask a source for. That of the checkpoint also brings the registrations that were removed since.
+    /// The block to request proofs for. The checkpoint's block also covers registrations removed since.
     pub(crate) fn block(&self) -> u64 {
         if self.receipts.unproven().next().is_some() { self.receipts.block } else { self.last }
     }
@@ -215,12 +221,12 @@ impl Search {
         self.receipts.unproven().next().is_none() && self.unproven_owners().next().is_none()
     }
 
-    /// Whether a proof would tell anything new if it were true.
+    /// Whether a proof, if valid, would add anything new.
     pub(crate) fn wants(&self, proof: &ReceiptProof) -> bool {
         self.events(proof).any(|(at, event)| self.news(at, &event).is_some())
     }
 
-    /// Takes what a proof tells, if it leads to the receipts root of its block in our chain. False if it does not.
+    /// Applies a proof if it verifies against its block's receipts root in our chain; returns `false` if not.
     pub(crate) fn take(&mut self, proof: &ReceiptProof, receipts_root: Root) -> bool {
         if proof.verify(receipts_root).is_err() {
             return false;

@@ -1,5 +1,5 @@
-//! What is known about operators, validators and owners. The same containers are rows of the database (layout:
-//! `migrations/registry`), leaves of the digest and content of the published set.
+//! Records of operators, validators and owners. The same types are the database rows (layout:
+//! `migrations/registry`), the digest's input and the content of the published set.
 
 use ssz_derive::{Decode, Encode};
 use types::{Address, CommitteeId, OperatorId, PublicKeyBytes};
@@ -9,11 +9,11 @@ use crate::state::faults::ShareFault;
 /// A registered operator.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct OperatorRow {
-    /// Given out by the contract.
+    /// Its id in the contract.
     pub id: OperatorId,
     /// The account that registered it.
     pub owner: Address,
-    /// Base64 of the PEM form of its RSA key, as registered; nobody checked that it is one.
+    /// Base64 of the PEM form of its RSA key, as registered; not validated.
     pub public_text: Vec<u8>,
 }
 
@@ -22,7 +22,7 @@ pub struct OperatorRow {
 pub struct Member {
     /// The operator.
     pub operator: OperatorId,
-    /// Public key of its share; nobody checked that it is one.
+    /// Public key of its share; not validated.
     pub share: PublicKeyBytes,
 }
 
@@ -46,7 +46,7 @@ impl ValidatorRow {
         self.committee.iter().map(|member| member.operator).collect()
     }
 
-    /// The name of its set of operators.
+    /// The id of its set of operators.
     #[must_use]
     pub fn committee_id(&self) -> CommitteeId {
         CommitteeId::of(&self.operators())
@@ -59,25 +59,26 @@ impl ValidatorRow {
     }
 }
 
-/// What is kept per owner of validators.
+/// An owner's fee recipient and nonce.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct OwnerRow {
     /// The owner.
     pub owner: Address,
-    /// Where the rewards of its validators go.
+    /// Its validators' fee recipient address.
     pub fee_recipient: Address,
-    /// The nonce of its next registration: the number of its decodable registrations so far, 16 bits wide as in the reference.
+    /// The nonce of its next registration: the number of its decodable registrations so far, 16 bits wide as
+    /// in the Go node.
     pub next_nonce: u16,
 }
 
-/// The ciphertext of our own share of a validator, and whether it is one.
+/// Our encrypted share of a validator, and whether it is usable.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ShareRow {
     /// It decrypts to the share that was registered.
     pub usable: bool,
     /// As registered.
     pub ciphertext: Vec<u8>,
-    /// Why it is not usable. Not on disk: it follows from the ciphertext ([`crate::state::faults::explain`]).
+    /// Why it is not usable. Not on disk: derived from the ciphertext ([`crate::state::faults::recompute`]).
     #[ssz(skip_serializing, skip_deserializing)]
     pub fault: Option<ShareFault>,
 }

@@ -18,33 +18,34 @@ use crate::state::shared_map::SharedMap;
 pub struct OwnShare {
     /// Its public key.
     pub key: PublicKeyBytes,
-    /// It decrypts to what was registered. Otherwise there are no duties for it here.
+    /// It decrypts to the registered key. Otherwise we do no duties for it.
     pub usable: bool,
 }
 
-/// How far our shares of validators that are not liquidated are proven, while the registry rests on a checkpoint.
+/// Proof status of our shares of validators that are not liquidated, until the registry's checkpoint is
+/// audited.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ShareProofs {
-    /// Those that sign, and need no trust.
+    /// Shares that are proven and sign.
     pub proven: usize,
-    /// Those that wait for a proof.
+    /// Shares waiting for a proof.
     pub waiting: usize,
-    /// Their owners whose fee recipient only the checkpoint names.
+    /// Owners whose fee recipient only the checkpoint names.
     pub unproven_recipients: Vec<Address>,
 }
 
 /// Operators, validators and owners at a block. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct ValidatorSet {
-    /// The block of the last change in here.
+    /// The block of the set's last change.
     pub block: BlockRef,
     /// Our operator id; `None` before our registration and after our removal.
     pub own_operator: Option<OperatorId>,
     /// Our operator was registered and removed: the contract never takes its key again.
     pub was_removed: bool,
-    /// All zero unless the registry rests on a checkpoint.
+    /// All zero unless a checkpoint awaits its audit.
     pub proofs: ShareProofs,
-    /// What the contract has not confirmed of the checkpoint that the registry rests on.
+    /// Tolerated mismatches between the unaudited checkpoint and the contract.
     pub unconfirmed: Oddities,
     operators: Arc<BTreeMap<OperatorId, Arc<OperatorRow>>>,
     validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
@@ -60,7 +61,7 @@ impl ValidatorSet {
         Self::of(&State::default(), BlockRef { number: 0, hash: Root::ZERO }, &[])
     }
 
-    /// The same with these validators, whatever else it says: for tests of those who follow sets.
+    /// Replaces the validators and nothing else. For tests of code that subscribes to sets.
     #[must_use]
     pub fn with_validators(self, validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>) -> Self {
         Self { validators, ..self }
@@ -82,7 +83,7 @@ impl ValidatorSet {
         }
     }
 
-    /// Our share of this validator is not to be used.
+    /// Disables our share of a validator.
     pub(crate) fn hold(&mut self, validator: PublicKeyBytes, why: ShareFault) {
         Arc::make_mut(&mut self.own).entry(validator).and_modify(|share| share.usable = false);
         Arc::make_mut(&mut self.faults).insert(validator, why);
@@ -112,7 +113,7 @@ impl ValidatorSet {
         self.fee_recipient_of(validator.owner)
     }
 
-    /// The same for all validators of an owner.
+    /// Fee recipient of an owner's validators.
     #[must_use]
     pub fn fee_recipient_of(&self, owner: Address) -> Address {
         self.owners.get(&owner).map_or(owner, |row| row.fee_recipient)
@@ -124,7 +125,8 @@ impl ValidatorSet {
         self.own.get(validator).copied()
     }
 
-    /// Whether any validator is registered with our operator, also a liquidated one or one with an unusable share.
+    /// Whether any validator is registered with our operator, also a liquidated one or one with an unusable
+    /// share.
     #[must_use]
     pub fn has_own_share(&self) -> bool {
         !self.own.is_empty()
@@ -162,14 +164,14 @@ pub(crate) fn places(set: &ValidatorSet) -> impl Iterator<Item = SharePlace> {
     set.own_active().map(|(row, share)| SharePlace { validator: row.key, share })
 }
 
-/// An owner of validators of ours has its fees go elsewhere.
+/// A fee recipient change by an owner of our validators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecipientChange {
     /// Who.
     pub owner: Address,
     /// The block of the event; a set of this block or of a later one has the new recipient.
     pub block: BlockRef,
-    /// Unix seconds of that block; the slot of the registrations follows from it.
+    /// The block's time in Unix seconds; it sets the builder registrations' slot.
     pub timestamp: u64,
 }
 
@@ -182,6 +184,6 @@ pub struct ExitRequest {
     pub own: bool,
     /// The block of the event.
     pub block: BlockRef,
-    /// Unix seconds of that block; the exit duty's slot follows from it.
+    /// The block's time in Unix seconds; it sets the exit duty's slot.
     pub timestamp: u64,
 }

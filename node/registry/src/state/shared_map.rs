@@ -1,15 +1,17 @@
-//! A sorted map whose copies share all that they have in common: a copy is free, a change copies the few nodes above it, and what
-//! differs between two copies is found without looking at the rest.
+//! A persistent sorted map: clones share unchanged nodes, so cloning is free, a change copies only its path
+//! to the root, and a diff of two clones skips the shared nodes.
 
 use std::cmp::Ordering;
 use std::fmt;
 use std::slice;
 use std::sync::Arc;
 
-/// Most entries or children of a node. Nodes have no spare room, so one that is nearly empty wastes nothing and is not merged.
+/// Maximum entries or children per node. Nodes have no spare capacity, so nearly empty ones waste nothing and
+/// are not merged.
 const WIDTH: usize = 32;
 
-/// A node, after a key that is above all keys before it and above none of its own. That of a first child says nothing.
+/// A subtree with its separator key: above all earlier keys, and at most its own first. Unused for a first
+/// child.
 type Child<K, V> = (K, Arc<Node<K, V>>);
 
 #[derive(Clone)]
@@ -25,13 +27,13 @@ pub struct SharedMap<K, V> {
 }
 
 impl<K: Ord + Copy, V: Clone> SharedMap<K, V> {
-    /// How many entries it has.
+    /// The number of entries.
     #[must_use]
     pub const fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether it has none.
+    /// Whether it is empty.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.len == 0
@@ -53,7 +55,7 @@ impl<K: Ord + Copy, V: Clone> SharedMap<K, V> {
         self.get(key).is_some()
     }
 
-    /// Gives a key its value, and returns the one it had.
+    /// Inserts a value, and returns the previous one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let (before, upper_half) = Arc::make_mut(&mut self.root).insert(key, value);
         if let Some(upper_half) = upper_half {
@@ -65,7 +67,7 @@ impl<K: Ord + Copy, V: Clone> SharedMap<K, V> {
 
     /// Takes a key out, and returns its value.
     pub fn remove(&mut self, key: &K) -> Option<V> {
-        // Nothing is copied in vain.
+        // Avoid copying on a miss.
         self.get(key)?;
         let before = Arc::make_mut(&mut self.root).remove(key)?;
         self.len -= 1;
@@ -97,7 +99,7 @@ impl<K: Ord + Copy, V: Clone> SharedMap<K, V> {
         Entries::after(&self.root, key)
     }
 
-    /// Each key whose value is another in `other`, ascending, with its value here and there.
+    /// The keys whose value differs in `other`, ascending, with the old and the new value.
     pub fn changes_to<'a>(
         &'a self,
         other: &'a Self,
@@ -118,7 +120,7 @@ fn place_of<K: Ord, V>(entries: &[(K, V)], key: &K) -> Result<usize, usize> {
     entries.binary_search_by(|(other, _)| other.cmp(key))
 }
 
-/// Puts an item in its place. If that makes too many, the upper half is split off, and returned with its first key.
+/// Inserts an item. If the node overflows, splits off the upper half and returns it with its first key.
 fn put<K: Copy, T>(items: &mut Vec<(K, T)>, place: usize, item: (K, T)) -> Option<(K, Vec<(K, T)>)> {
     items.reserve_exact(1);
     items.insert(place, item);
@@ -137,7 +139,7 @@ fn take<T>(items: &mut Vec<T>, place: usize) -> T {
 }
 
 impl<K: Ord + Copy, V: Clone> Node<K, V> {
-    /// The value before, and what was split off this node.
+    /// Returns the old value, and any split-off node.
     fn insert(&mut self, key: K, value: V) -> (Option<V>, Option<Child<K, V>>) {
         match self {
             Self::Leaf(entries) => match place_of(entries, &key) {
@@ -191,7 +193,7 @@ impl<K, V> Node<K, V> {
     }
 }
 
-/// A way through the entries: what is left of the present leaf and of each branch above it.
+/// An iterator over entries: the rest of the current leaf and of each branch above it.
 #[derive(Clone)]
 struct Entries<'a, K, V> {
     leaf: slice::Iter<'a, (K, V)>,

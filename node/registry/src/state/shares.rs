@@ -1,7 +1,7 @@
 //! Our shares at the vault: armed before their validators are published, disarmed once they are gone.
 //!
-//! What is armed and what the registry says is ours are two sets. Whatever fails, they meet again with the next blocks, with or without changes
-//! in them.
+//! The armed shares and the shares the registry says are ours are two sets. After any failure they converge
+//! with the next blocks, even empty ones.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use crate::state::ports::{ArmFailed, Armer, Arming, SharePlace, ShareToArm};
 
 pub(crate) struct Shares {
     armer: Arc<dyn Armer>,
-    /// Those that the vault was told to hold.
+    /// Shares that were armed in the vault.
     armed: BTreeSet<SharePlace>,
-    /// Those of the last commit.
+    /// Ours at the last commit.
     ours: BTreeSet<SharePlace>,
 }
 
@@ -29,19 +29,20 @@ impl Shares {
         self.armed.contains(place)
     }
 
-    /// Arms what was ours before this process began.
+    /// Rearms the shares that we had before startup.
     pub(crate) fn resume(&mut self, shares: Vec<ShareToArm>) -> Result<(), ArmFailed> {
         self.arm(shares, Arming::Resume)?;
         self.ours.clone_from(&self.armed);
         Ok(())
     }
 
-    /// What the vault holds. It outlives this registry when the database is opened anew.
+    /// Returns the armed shares, which stay in the vault while the database is reopened.
     pub(crate) fn into_armed(self) -> BTreeSet<SharePlace> {
         self.armed
     }
 
-    /// The vault holds these too, from before the database was opened anew: those that are not ours are disarmed.
+    /// Adds shares that were armed before the database was reopened, and disarms those that are no longer
+    /// ours.
     pub(crate) fn take_over(&mut self, armed: BTreeSet<SharePlace>) {
         self.armed.extend(armed);
         self.disarm_stale();
@@ -57,17 +58,17 @@ impl Shares {
         Ok(())
     }
 
-    /// These are ours by what is committed.
+    /// Sets our shares, after a commit.
     pub(crate) fn settle(&mut self, ours: BTreeSet<SharePlace>) {
         self.ours = ours;
     }
 
-    /// Those that the vault holds and that are not ours.
+    /// Armed shares that are no longer ours.
     pub(crate) fn stale(&self) -> impl Iterator<Item = &SharePlace> {
         self.armed.difference(&self.ours)
     }
 
-    /// Disarms what is not ours. What fails is tried again with the next blocks.
+    /// Disarms shares that are not ours. A failure is retried with later blocks.
     pub(crate) fn disarm_stale(&mut self) {
         let gone: Vec<SharePlace> = self.stale().copied().collect();
         if gone.is_empty() {

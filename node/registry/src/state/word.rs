@@ -1,11 +1,14 @@
-//! Which of our shares are not signed with while the registry rests on a checkpoint's word (`deploy/manual/CHECKPOINTS.md`).
+//! Decides which of our shares must not sign while the checkpoint is unaudited
+//! (`deploy/manual/CHECKPOINTS.md`).
 //!
-//! The contract confirms who has registered which key with which operators. It keeps nothing of shares, and does not know which registrations
-//! nodes ignore. So two things stay open, and either can make two committees sign for one validator:
+//! The contract confirms who has registered which key with which operators. It stores no shares, and does not
+//! know which registrations nodes ignore. So two questions stay open, and either can make two committees sign
+//! for one validator:
 //!
-//! * **Whose share it is.** A share that was ever encrypted for this operator can be listed under any of its validators, with share keys that
-//!   combine. A vote does not name its validator (`node/decisions/0051`). That is ruled out for an operator that is younger than the checkpoint,
-//!   and for a share that this registry has read from the logs itself. Any other needs its receipt (`receipts.rs`).
+//! * **Whose share it is.** Any share ever encrypted for this operator can be listed under any of its
+//!   validators, with share keys that combine. An attestation does not name its validator
+//!   (`node/decisions/0051`). That is ruled out for an operator younger than the checkpoint, and for a share
+//!   that this registry has read from the logs itself. Any other needs its receipt (`receipts.rs`).
 //! * **Which registration counts**, where two accounts have registered one key.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,14 +19,14 @@ use types::{Address, PublicKeyBytes};
 use crate::state::faults::ShareFault;
 use crate::state::ports::SharePlace;
 
-/// What to do with a share of which only a checkpoint says whose it is.
+/// Policy for a share whose validator is known only from a checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UnprovenShares {
     /// Wait for its receipt, or for the audit.
     #[default]
     Hold,
-    /// Sign: a false checkpoint then makes this operator one of the faulty few that a committee bears.
+    /// Sign. A false checkpoint then makes this operator one of the faulty few a committee tolerates.
     Sign,
 }
 
@@ -35,18 +38,21 @@ struct Rival {
     removed: Option<u64>,
 }
 
-/// What is known besides the checkpoint's word.
+/// Evidence that decides if shares may sign.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Word {
     pub unproven: UnprovenShares,
-    /// Our key was not registered at the checkpoint's block, so every share that we were ever given is in logs that we read.
+    /// Our key was not registered at the checkpoint's block, so every share that we were ever given is in
+    /// logs that we read.
     pub is_operator_new: bool,
     /// Validators with our share of them, as read from the logs before the checkpoint was taken.
     pub proven: BTreeSet<(PublicKeyBytes, PublicKeyBytes)>,
-    /// Shares with the validator that they were first registered for, by receipts and by the logs after the checkpoint.
+    /// Shares with the validator that they were first registered for, by receipts and by the logs after the
+    /// checkpoint.
     #[serde(default)]
     pub firsts: BTreeMap<PublicKeyBytes, PublicKeyBytes>,
-    /// Owners with a fee recipient that they have chosen at some time, by a receipt or a log. **Bound**: each has cost gas.
+    /// Owners with a fee recipient that they have chosen at some time, by a receipt or a log. **Bound**: each
+    /// has cost gas.
     #[serde(default)]
     pub recipients: BTreeSet<(Address, Address)>,
     /// **Bound**: each has cost a registration's gas; those that are removed leave with their undo rows.
@@ -54,18 +60,18 @@ pub(crate) struct Word {
 }
 
 impl Word {
-    /// Whether this share is known to have been given to us for this validator first.
+    /// Whether this share is known to have been registered for this validator first.
     pub(crate) fn is_proven(&self, place: &SharePlace) -> bool {
         self.is_operator_new || self.proven.contains(&(place.validator, place.share))
     }
 
-    /// Whether fees that go to this recipient go to the owner, or to an address that it has chosen.
+    /// Whether `recipient` is the owner itself, or an address the owner is proven to have chosen.
     pub(crate) fn has_chosen(&self, owner: Address, recipient: Address) -> bool {
         recipient == owner || self.recipients.contains(&(owner, recipient))
     }
 
-    /// Why a share of a validator of this owner must not sign. `has_lost_one` if another owner has removed a registration with us that was
-    /// never proven: the checkpoint may have hidden that it had this share.
+    /// Why a share of a validator of this owner must not sign. `has_lost_one` if another owner has removed a
+    /// registration with us that was never proven: the checkpoint may have hidden that it had this share.
     pub(crate) fn hold(
         &self,
         place: &SharePlace,
@@ -81,7 +87,7 @@ impl Word {
         if may_sign { None } else { self.doubt(place, owner, recipient, has_lost_one) }
     }
 
-    /// What keeps receipts from proving such a share.
+    /// Why receipts do not prove a share, if so.
     pub(crate) fn doubt(
         &self,
         place: &SharePlace,
@@ -106,19 +112,19 @@ impl Word {
         rivals.any(|rival| rival.owner == owner && rival.added <= block && rival.removed.is_none())
     }
 
-    /// The contract has taken a registration in this block, and we ignore it.
+    /// Records a registration that the contract accepted and we ignore.
     pub(crate) fn add_rival(&mut self, key: PublicKeyBytes, owner: Address, block: u64) {
         self.rivals.entry(key).or_default().push(Rival { owner, added: block, removed: None });
     }
 
-    /// An owner has removed a key in this block. True if that was a rival.
+    /// Records an owner's removal of a key; `true` if it was a rival.
     pub(crate) fn remove_rival(&mut self, key: &PublicKeyBytes, owner: Address, block: u64) -> bool {
         let mut rivals = self.rivals.get_mut(key).into_iter().flatten();
         let rival = rivals.find(|rival| rival.owner == owner && rival.removed.is_none());
         rival.map(|rival| rival.removed = Some(block)).is_some()
     }
 
-    /// Takes back what happened after block `end`, and forgets removals before `oldest`, which cannot be taken back.
+    /// Undoes changes after block `end`, and forgets removals before `oldest`, which can no longer be undone.
     pub(crate) fn move_to(&mut self, end: u64, oldest: u64) {
         self.rivals.retain(|_, rivals| {
             rivals.retain_mut(|rival| {

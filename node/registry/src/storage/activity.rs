@@ -1,10 +1,13 @@
-//! The newest contract events that took effect on the present branch, and the registrations that were refused, for the event log.
+//! The newest contract events that took effect on the present branch, and the registrations that were
+//! refused, for the event log.
 //!
-//! They are committed with the rows and the cursor, leave with a block that is undone, and are replaced by those of a second reading. The event log
-//! compares itself with them, so no crash between the two databases loses or doubles an event.
+//! They are committed with the rows and the cursor, dropped when their block is undone, and replaced by a
+//! resync. The event log reconciles itself with them, so no crash between the two databases loses or
+//! duplicates an event.
 //!
-//! **Bound**: [`KEPT`] events; the oldest blocks leave first, and [`Activity::first_block`] says so. Anybody can cause so many within a few blocks,
-//! so recent registrations and removals stay longer, for [`Activity::moves`]: [`EARLIER_KEPT`] more.
+//! **Bound**: [`KEPT`] events; the oldest blocks are dropped first, advancing [`Activity::first_block`].
+//! Anybody can cause that many within a few blocks, so recent registrations and removals stay longer, for
+//! [`Activity::moves`]: [`EARLIER_KEPT`] more.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,16 +25,17 @@ use crate::state::apply::{Malformed, Outcome};
 use crate::state::changes;
 use crate::storage::db::LogPlace;
 
-/// Events that are kept.
+/// Most events retained.
 pub(crate) const KEPT: usize = 20_000;
-/// Registrations and removals that are kept beyond those.
+/// Extra registrations and removals retained.
 const EARLIER_KEPT: usize = 100_000;
-/// For so many blocks: more than the 256 epochs for which a moved validator may wait.
+/// Age limit of extra events, in blocks: over a moved validator's 256-epoch wait.
 const EARLIER_BLOCKS: u64 = 10_000;
 /// Rows of the cursor table.
 const SPAN: &[u8] = b"activity";
 const REPAIR: &[u8] = b"repair";
-/// Prefix, in the cursor table, of events that earlier versions do not know: they would refuse a database that had one among the others.
+/// Key prefix, in the cursor table, of event kinds unknown to older versions, which would reject them in the
+/// activity table.
 const LATER_KINDS: &[u8] = b"event/";
 /// Prefix, in the cursor table, of [`Activity::earlier`].
 const EARLIER: &[u8] = b"earlier/";
@@ -42,24 +46,25 @@ const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
 pub struct Activity {
     /// Events of earlier blocks are not kept.
     pub first_block: u64,
-    /// The highest block that was ever read, on any branch. An event from `first_block` up to here that is not in `entries` is not in the chain.
+    /// The highest block that was ever read, on any branch. An event from `first_block` up to here that is
+    /// not in `entries` is not in the chain.
     pub highest_block: u64,
     /// The events, in the order of the chain.
     pub entries: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
     /// The recent registrations and removals before `first_block`.
     pub earlier: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
-    /// The last time that a second reading corrected the state.
+    /// The latest correction of the state by a resync.
     pub repair: Option<Arc<Repair>>,
-    /// How far this branch is finalized; `None` until an execution client has said so in this process.
+    /// This branch's finalized block; `None` until an execution client reports it in this process.
     pub finalized: Option<Finalized>,
-    /// Whether every block was held against its header, so that no event is missing. Set when it is published.
+    /// Whether all blocks were verified against their headers, so no event is missing. Set when published.
     pub is_proven: bool,
 }
 
 /// How far the chain is finalized.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Finalized {
-    /// The newest block that is both read and finalized.
+    /// The newest block both synced and finalized.
     pub block: u64,
     /// Its time, in Unix seconds.
     pub time: u64,
@@ -94,10 +99,10 @@ pub enum Action {
     ValidatorRefused(Box<Refused>),
 }
 
-/// A registration that the contract took and charges for, and that no node acts upon.
+/// A registration that the contract accepted and charges for, but that nodes ignore.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refused {
-    /// `None` if it has not the length of a key.
+    /// `None` if the key has the wrong length.
     pub validator: Option<PublicKeyBytes>,
     /// The account that registered it.
     pub owner: Address,
@@ -111,9 +116,9 @@ pub struct Refused {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalReason {
-    /// Its operators are no committee.
+    /// Its committee is invalid.
     Committee,
-    /// Its shares do not fit their number.
+    /// Its shares have the wrong length.
     SharesLength,
     /// It is not signed for this owner and nonce.
     Signature,
@@ -122,7 +127,7 @@ pub enum RefusalReason {
 }
 
 impl RefusalReason {
-    /// `None` for what does not refuse a registration at every node.
+    /// `None` unless all nodes refuse a registration for `why`.
     const fn of(why: Malformed) -> Option<Self> {
         match why {
             Malformed::CommitteeEmpty
@@ -143,23 +148,24 @@ impl RefusalReason {
     }
 }
 
-/// What a second reading corrected. Its cause may be older than [`Activity::first_block`].
+/// What a resync corrected. The cause may be older than [`Activity::first_block`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Repair {
-    /// The block at which it took over.
+    /// The block of the correction.
     pub block: u64,
     /// Its hash.
     pub block_hash: Root,
     /// Validators that were missing, gone or different.
     pub validators: usize,
-    /// Operators, likewise.
+    /// Operators changed.
     pub operators: usize,
     /// Owners with another fee recipient or nonce.
     pub owners: usize,
 }
 
 impl Action {
-    /// What an event did, if anything. The answer is the same at every operator: a share that only we cannot use is registered all the same.
+    /// Returns an event's effect, if any. It is the same for every operator: a validator is registered even
+    /// if our share is unusable.
     pub(crate) fn of(event: &RegistryEvent, outcome: Outcome) -> Option<Self> {
         let ids = |ids: &[u64]| ids.iter().copied().map(OperatorId).collect();
         let key = |key: &[u8]| PublicKeyBytes::try_from(key).ok();
@@ -227,7 +233,7 @@ impl Action {
 }
 
 impl Entry {
-    /// Where it is stored.
+    /// Its table and key.
     fn row(&self, place: LogPlace) -> (RegistryTable, Vec<u8>) {
         if matches!(self.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. }) {
             (RegistryTable::Cursor, [LATER_KINDS, &place.key()].concat())
@@ -238,7 +244,8 @@ impl Entry {
 }
 
 impl Activity {
-    /// Reads what is stored. A registry of an older version, or from a snapshot, has no events up to its cursor.
+    /// Loads the stored events. A registry of an older version, or from a snapshot, has none up to its
+    /// cursor.
     pub(crate) fn load(db: &RegistryDb, cursor: Option<BlockRef>) -> Result<Self, RegistryError> {
         let (first_block, highest_block) = match db.get(RegistryTable::Cursor, SPAN)? {
             Some(bytes) => decode(&bytes)?,
@@ -267,7 +274,7 @@ impl Activity {
         })
     }
 
-    /// Takes the events of another reading in place of these.
+    /// Replaces these events with those of a resync.
     pub(crate) fn replaced_by(&self, other: &Self, repair: Option<Repair>) -> Self {
         Self {
             highest_block: self.highest_block,

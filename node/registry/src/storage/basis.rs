@@ -1,4 +1,4 @@
-//! The checkpoint that a registry was taken from, and what the audit says of it.
+//! The checkpoint that a registry was loaded from, and its audit result.
 
 use execution::BlockRef;
 use serde::{Deserialize, Serialize};
@@ -11,37 +11,38 @@ use crate::state::receipts::{Receipts, Search};
 use crate::state::word::{UnprovenShares, Word};
 use crate::storage::origin::Finding;
 
-/// Row of the binding table: [`Taken`], in JSON.
+/// Binding row: [`CheckpointRecord`] as JSON.
 const TAKEN: &[u8] = b"checkpoint";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "binding" };
 
-/// The checkpoint that a registry was last taken from.
+/// The checkpoint a registry was last loaded from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Basis {
     /// Its block.
     pub block: BlockRef,
     /// Its digest.
     pub digest: Root,
-    /// What the contract's history says of it. While that is unread, the registry rests on it.
+    /// The audit's result. While it is `Unread`, the registry relies on the checkpoint.
     pub finding: Finding,
-    /// This operator was registered after its block, so no share rests on it.
+    /// This operator is newer than the checkpoint, so has no share in it.
     pub is_operator_new: bool,
-    /// Shares that rest on it are signed with.
+    /// Whether unproven shares may sign.
     pub signs_unproven: bool,
 }
 
-/// The same as it is stored.
+/// A checkpoint's record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Taken {
+pub(crate) struct CheckpointRecord {
     pub block: u64,
     pub block_hash: Root,
     pub digest: Root,
     pub finding: Finding,
     pub word: Word,
-    /// Validators with the shares that are said to be theirs, in the order of the chain, of which the signing history is told if they come to be trusted.
-    /// **Bound**: the checkpoint's registrations with us, and later ones, each of which has cost gas.
+    /// Unproven (validator, share) pairs in chain order, to be recorded in the signing history if they become
+    /// trusted. **Bound**: the checkpoint's registrations with us, and later ones, each of which has cost
+    /// gas.
     pub unclaimed: Vec<(PublicKeyBytes, PublicKeyBytes)>,
-    /// None for a new operator, after the audit, and in the row of an earlier version.
+    /// `None` for a new operator, after the audit, and if stored by an older version.
     #[serde(default)]
     pub receipts: Option<Receipts>,
     /// Empty after the audit.
@@ -49,7 +50,7 @@ pub(crate) struct Taken {
     pub odd: Oddities,
 }
 
-impl Taken {
+impl CheckpointRecord {
     pub(crate) fn load(db: &RegistryDb) -> Result<Option<Self>, RegistryError> {
         let bytes = db.get(RegistryTable::Binding, TAKEN)?;
         bytes.map(|bytes| serde_json::from_slice(&bytes).map_err(|_| LAYOUT)).transpose()
@@ -60,7 +61,7 @@ impl Taken {
         Ok(())
     }
 
-    /// Adds what a search has proven.
+    /// Adds a search's proofs.
     pub(crate) fn add_proofs(&mut self, found: Search) {
         self.word.recipients.extend(found.proven_recipients());
         if let Some(receipts) = &mut self.receipts {
@@ -68,7 +69,7 @@ impl Taken {
         }
     }
 
-    /// What holds shares back, until the audit is done.
+    /// Evidence for shares, until the audit is done.
     pub(crate) fn word(&self) -> Option<&Word> {
         (self.finding == Finding::Unread).then_some(&self.word)
     }

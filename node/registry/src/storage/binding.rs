@@ -1,4 +1,4 @@
-//! What ties a data folder to one registry, one operator key and one signing history.
+//! Binds a data directory to one registry, one operator key and one signing history.
 
 use sha2::{Digest as _, Sha256};
 use store::{Batch, FileId, Generation, RegistryDb, RegistryTable};
@@ -15,7 +15,7 @@ const OPERATOR: &[u8] = b"operator_key";
 const REMOVED: &[u8] = b"operator_removed";
 const SKIPPED_REGISTRATION: &[u8] = b"skipped_registration";
 
-/// Compares the folder with what the node is told to follow; a new folder is bound to it.
+/// Checks the database against the configured network and key, or binds a new one.
 pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> Result<(), RegistryError> {
     let chain = rules.chain_id.to_le_bytes();
     let facts: [(&'static str, &[u8], &[u8]); 3] = [
@@ -29,7 +29,7 @@ pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> R
             None => batch.put(RegistryTable::Binding, key, expected),
             Some(found) if found == expected => {}
             Some(found) => {
-                let (found, expected) = (in_words(what, &found), in_words(what, expected));
+                let (found, expected) = (display_value(what, &found), display_value(what, expected));
                 return Err(RegistryError::OtherRegistry { what, found, expected });
             }
         }
@@ -44,7 +44,7 @@ pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> R
     Ok(())
 }
 
-fn in_words(what: &str, bytes: &[u8]) -> String {
+fn display_value(what: &str, bytes: &[u8]) -> String {
     match (what, <[u8; 8]>::try_from(bytes)) {
         ("network", _) => String::from_utf8_lossy(bytes).into_owned(),
         ("chain id", Ok(number)) => u64::from_le_bytes(number).to_string(),
@@ -52,7 +52,7 @@ fn in_words(what: &str, bytes: &[u8]) -> String {
     }
 }
 
-/// Compares the signing history with the one that the shares were armed in. Only asked when we have shares.
+/// Checks the signing history against the one that the shares were armed in. Only called if we have shares.
 pub(crate) fn check_history(db: &RegistryDb, found: HistoryVersion) -> Result<(), RegistryError> {
     let Some(bytes) = db.get(RegistryTable::Binding, HISTORY)? else { return Ok(()) };
     let layout = RegistryError::Layout { table: "binding" };
@@ -68,18 +68,19 @@ pub(crate) fn check_history(db: &RegistryDb, found: HistoryVersion) -> Result<()
     Ok(())
 }
 
-/// Lets the registry in this folder accept another signing history. Only for a restored one, which does not rely on being complete.
+/// Lets the registry in `dir` accept another signing history. Only for a restored history, which need not be
+/// complete.
 ///
 /// # Errors
 /// The registry cannot be opened or written.
-pub fn unbind_history(folder: &std::path::Path) -> Result<(), RegistryError> {
+pub fn unbind_history(dir: &std::path::Path) -> Result<(), RegistryError> {
     let mut batch = Batch::new();
     batch.remove(RegistryTable::Binding, HISTORY);
-    RegistryDb::open_existing(folder)?.commit(batch)?;
+    RegistryDb::open_existing(dir)?.commit(batch)?;
     Ok(())
 }
 
-/// Whether our operator was removed from the contract, as far as this folder was there to read it.
+/// Whether this database has recorded the removal of our operator from the contract.
 pub(crate) fn was_removed(db: &RegistryDb) -> Result<bool, RegistryError> {
     Ok(db.get(RegistryTable::Binding, REMOVED)?.is_some())
 }
@@ -89,12 +90,11 @@ pub(crate) fn skipped_own_registration(db: &RegistryDb) -> Result<bool, Registry
     Ok(db.get(RegistryTable::Binding, SKIPPED_REGISTRATION)?.is_some())
 }
 
-/// Notes such a registration.
 pub(crate) fn note_skipped_registration(batch: &mut Batch<RegistryTable>) {
     batch.put(RegistryTable::Binding, SKIPPED_REGISTRATION, []);
 }
 
-/// Notes that our operator was removed from the contract, or that the block which did it was taken back.
+/// Records that our operator was removed from the contract, or that a reorg undid the removal.
 pub(crate) fn note_removal(batch: &mut Batch<RegistryTable>, is_removed: bool) {
     if is_removed {
         batch.put(RegistryTable::Binding, REMOVED, []);
@@ -103,7 +103,7 @@ pub(crate) fn note_removal(batch: &mut Batch<RegistryTable>, is_removed: bool) {
     }
 }
 
-/// Notes the state of the signing history, to be compared at the next start.
+/// Records the signing history's version, to compare at the next startup.
 pub(crate) fn note_history(batch: &mut Batch<RegistryTable>, history_version: HistoryVersion) {
     let value = [&history_version.id.0[..], &history_version.generation.0.to_le_bytes()].concat();
     batch.put(RegistryTable::Binding, HISTORY, value);

@@ -14,7 +14,7 @@ use crate::state::apply::Malformed;
 use crate::state::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
-/// What is needed to take one block back.
+/// The data needed to undo one block.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UndoBlock {
     pub hash: Root,
@@ -36,7 +36,8 @@ const VALIDATORS: u8 = 2;
 const SHARES: u8 = 3;
 const OWNERS: u8 = 4;
 
-/// Changes in one batch of the engine, which takes about 100 MB for them. A range of blocks has fewer, a checkpoint more.
+/// Most changes per sled batch, which needs about 100 MB for them. A block range has fewer, a checkpoint
+/// more.
 const LARGEST_BATCH: usize = 16_384;
 /// Changes in each part of a larger commit.
 const PART: usize = 1_024;
@@ -86,7 +87,7 @@ fn row_of(change: &Change) -> Row {
     }
 }
 
-/// Writes the row of a change as it is afterwards.
+/// Writes the new value of a changed row.
 pub(crate) fn put_change(batch: &mut Batch<RegistryTable>, change: &Change) {
     let row = row_of(change);
     match row.after {
@@ -95,7 +96,7 @@ pub(crate) fn put_change(batch: &mut Batch<RegistryTable>, change: &Change) {
     }
 }
 
-/// Commits changes of the state and a batch of other rows as one. `validators` tells how large the file is.
+/// Atomically commits state changes and a batch of other rows. `validators` indicates the size of the file.
 pub(crate) fn commit(
     db: &RegistryDb,
     changes: &[Change],
@@ -106,14 +107,14 @@ pub(crate) fn commit(
         changes.iter().for_each(|change| put_change(&mut batch, change));
         batch
     };
-    // In parts the whole file is written anew, which must not cost many times the changes.
+    // A commit in parts rewrites the whole file, which pays only if much of it changes.
     if changes.len() <= LARGEST_BATCH.max(validators / 8) {
         return db.commit(with(rest, changes));
     }
     db.commit_in_parts(changes.chunks(PART).map(|part| with(Batch::new(), part)).chain([rest]))
 }
 
-/// The rows that take these changes back.
+/// The rows that undo these changes.
 pub(crate) fn undo_rows(changes: &[Change]) -> Vec<UndoRow> {
     let undo = |change: &Change| {
         let row = row_of(change);
@@ -124,23 +125,23 @@ pub(crate) fn undo_rows(changes: &[Change]) -> Vec<UndoRow> {
 }
 
 /// The change that brings a row back to what it was.
-pub(crate) fn undoing(state: &State, row: &UndoRow) -> Result<Change, RegistryError> {
+pub(crate) fn undo_change(state: &State, row: &UndoRow) -> Result<Change, RegistryError> {
     let value = row.was_present.then_some(row.value.as_slice());
     match row.table {
         OPERATORS => {
             let key = operator_id(&row.key)?;
             let before = state.operators.get(&key).cloned();
-            Ok(Change::Operator(Changed { key, before, after: shared(value, "undo")? }))
+            Ok(Change::Operator(Changed { key, before, after: decode_shared(value, "undo")? }))
         }
         VALIDATORS => {
             let key = public_key(&row.key, "undo")?;
             let before = state.validators.get(&key).cloned();
-            Ok(Change::Validator(Changed { key, before, after: shared(value, "undo")? }))
+            Ok(Change::Validator(Changed { key, before, after: decode_shared(value, "undo")? }))
         }
         SHARES => {
             let key = public_key(&row.key, "undo")?;
             let before = state.shares.get(&key).cloned();
-            Ok(Change::Share(Changed { key, before, after: shared(value, "undo")? }))
+            Ok(Change::Share(Changed { key, before, after: decode_shared(value, "undo")? }))
         }
         OWNERS => {
             let key = Address::try_from(row.key.as_slice()).map_err(|_| layout("undo"))?;
@@ -152,7 +153,10 @@ pub(crate) fn undoing(state: &State, row: &UndoRow) -> Result<Change, RegistryEr
     }
 }
 
-fn shared<R: Decode>(value: Option<&[u8]>, table: &'static str) -> Result<Option<Arc<R>>, RegistryError> {
+fn decode_shared<R: Decode>(
+    value: Option<&[u8]>,
+    table: &'static str,
+) -> Result<Option<Arc<R>>, RegistryError> {
     value.map(|value| decode(value, table).map(Arc::new)).transpose()
 }
 
@@ -178,23 +182,23 @@ pub(crate) fn load_state(db: &RegistryDb) -> Result<State, RegistryError> {
     let mut state = State::default();
     each(db, RegistryTable::Operators, |_, value| {
         let row: OperatorRow = decode(value, "operators")?;
-        state.absorb(&Change::Operator(Changed::added(row.id, Arc::new(row))));
+        state.apply_change(&Change::Operator(Changed::added(row.id, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Validators, |_, value| {
         let row: ValidatorRow = decode(value, "validators")?;
-        state.absorb(&Change::Validator(Changed::added(row.key, Arc::new(row))));
+        state.apply_change(&Change::Validator(Changed::added(row.key, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Shares, |key, value| {
         let row: ShareRow = decode(value, "shares")?;
         let key = public_key(key, "shares")?;
-        state.absorb(&Change::Share(Changed::added(key, Arc::new(row))));
+        state.apply_change(&Change::Share(Changed::added(key, Arc::new(row))));
         Ok(())
     })?;
     each(db, RegistryTable::Owners, |_, value| {
         let row: OwnerRow = decode(value, "owners")?;
-        state.absorb(&Change::Owner(Changed::added(row.owner, row)));
+        state.apply_change(&Change::Owner(Changed::added(row.owner, row)));
         Ok(())
     })?;
     Ok(state)
@@ -208,10 +212,10 @@ fn each(
     db.visit(table, &[], visitor)
 }
 
-/// Row of the cursor table: the block up to which the history is proven complete. A version that does not know of it leaves it behind, and with
-/// it the cursor.
+/// Key in the cursor table: the block up to which the history is proven complete. Older versions do not
+/// update it, so the cursor gets ahead of it.
 const PROVEN: &[u8] = b"proven";
-/// Row of the cursor table: it is there while the chain is read for the first time.
+/// Key in the cursor table that exists during the initial sync.
 const FIRST_READING: &[u8] = b"first reading";
 
 fn load_block(db: &RegistryDb, key: &[u8]) -> Result<Option<BlockRef>, RegistryError> {
@@ -229,12 +233,12 @@ pub(crate) fn load_proven(db: &RegistryDb) -> Result<bool, RegistryError> {
     Ok(load_block(db, PROVEN)? == load_cursor(db)?)
 }
 
-/// Whether the chain is read for the first time.
+/// Whether the initial sync is in progress.
 pub(crate) fn load_first_reading(db: &RegistryDb) -> Result<bool, RegistryError> {
     Ok(db.get(RegistryTable::Cursor, FIRST_READING)?.is_some())
 }
 
-/// Notes whether the chain is read for the first time.
+/// Records whether the initial sync is in progress.
 pub(crate) fn put_first_reading(batch: &mut Batch<RegistryTable>, is_first: bool) {
     if is_first {
         batch.put(RegistryTable::Cursor, FIRST_READING, []);
@@ -274,12 +278,12 @@ pub(crate) fn put_undo(batch: &mut Batch<RegistryTable>, number: u64, block: &Un
     batch.put(RegistryTable::Undo, number.to_be_bytes(), block.as_ssz_bytes());
 }
 
-/// Forgets a block.
+/// Drops undo rows.
 pub(crate) fn remove_undo(batch: &mut Batch<RegistryTable>, number: u64) {
     batch.remove(RegistryTable::Undo, number.to_be_bytes());
 }
 
-/// Where an event stands in the log.
+/// A log's position in the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogPlace {
     /// The number of its block.
@@ -296,7 +300,7 @@ impl LogPlace {
         Some(Self { block: u64::from_be_bytes(*block), index: u64::from_be_bytes(index.try_into().ok()?) })
     }
 
-    /// As a database key, in the order of the chain.
+    /// A database key that sorts in chain order.
     #[must_use]
     pub fn key(self) -> Vec<u8> {
         [self.block.to_be_bytes(), self.index.to_be_bytes()].concat()
@@ -314,7 +318,7 @@ pub(crate) fn remove_skipped(batch: &mut Batch<RegistryTable>, place: LogPlace) 
     batch.remove(RegistryTable::Skipped, place.key());
 }
 
-/// Places of the skipped events that are kept.
+/// Positions of the stored skipped events.
 pub(crate) fn load_skipped(db: &RegistryDb) -> Result<Vec<LogPlace>, RegistryError> {
     let mut places = Vec::new();
     each(db, RegistryTable::Skipped, |key, _| {
@@ -332,9 +336,9 @@ mod tests {
 
     #[test]
     fn more_changes_than_a_batch_holds_are_one_commit_with_their_cursor() {
-        let folder = tempfile::tempdir().unwrap();
-        let db = RegistryDb::open(folder.path()).unwrap();
-        let file = || folder.path().join("registry/db").metadata().unwrap().ino();
+        let dir = tempfile::tempdir().unwrap();
+        let db = RegistryDb::open(dir.path()).unwrap();
+        let file = || dir.path().join("registry/db").metadata().unwrap().ino();
         let change = |number: usize| {
             let owner = Address::left_padding_from(&(number % 3).to_be_bytes());
             let row = OwnerRow { owner, fee_recipient: owner, next_nonce: number.try_into().unwrap() };
@@ -348,7 +352,7 @@ mod tests {
             assert_eq!(commit(&db, &changes, rest, 0).unwrap(), Generation(generation.0 + 1));
             assert_eq!(file() != before, is_in_parts);
             let mut expected = State::default();
-            changes.iter().for_each(|change| expected.absorb(change));
+            changes.iter().for_each(|change| expected.apply_change(change));
             assert_eq!(load_state(&db).unwrap().owners, expected.owners);
             assert_eq!(load_cursor(&db).unwrap(), Some(end));
         }

@@ -1,6 +1,7 @@
-//! Each share's first validator, as one reading of the whole history has seen it.
+//! Each share's first validator, as seen by a resync of the whole history.
 //!
-//! The signing history knows the same, but may have it from a false checkpoint. So the audit keeps its own memory, and corrects the history with it.
+//! The signing history has the same data, but perhaps from a false checkpoint. So the audit keeps its own
+//! record, and corrects the history with it.
 
 use std::collections::BTreeMap;
 
@@ -11,16 +12,16 @@ use types::PublicKeyBytes;
 use crate::error::RegistryError;
 use crate::state::ports::SharePlace;
 
-/// Row of the binding table, in JSON. Only a reading that has kept it from its first block on has it.
+/// Key in the binding table; JSON. Present only if the resync has kept it from its first block on.
 const FIRSTS: &[u8] = b"first_validators";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "binding" };
 
 /// Validators by share. **Bound**: the registrations with us, each of which has cost gas.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Firsts(BTreeMap<PublicKeyBytes, PublicKeyBytes>);
+pub(crate) struct FirstValidators(BTreeMap<PublicKeyBytes, PublicKeyBytes>);
 
-impl Firsts {
-    /// Those of a reading; none if it has begun without them.
+impl FirstValidators {
+    /// Loads the map; `None` if the sync began without it.
     pub(crate) fn load(db: &RegistryDb, has_begun: bool) -> Result<Option<Self>, RegistryError> {
         match db.get(RegistryTable::Binding, FIRSTS)? {
             Some(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(|_| LAYOUT),

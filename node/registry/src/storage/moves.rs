@@ -1,4 +1,5 @@
-//! The validators that came from other operators, as far as the newest events tell. They are stored, so a restart knows the same.
+//! Finds validators that moved from other operators, in the newest events. These are stored, so moves survive
+//! a restart.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +7,14 @@ use types::{OperatorId, PublicKeyBytes};
 
 use crate::storage::activity::{Action, Activity};
 
-/// How a validator came to its present operators.
+/// A validator's move to its current operators.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Move {
-    /// The block that last took it from other operators.
+    /// The block that removed it from other operators.
     pub removed_block: u64,
     /// The time of that block, in Unix seconds.
     pub removed_time: u64,
-    /// The time of the block that registered it with the present ones.
+    /// Unix time of the block that registered it with its new ones.
     pub registered_time: u64,
 }
 
@@ -21,7 +22,8 @@ pub struct Move {
 type Removal<'a> = (&'a [OperatorId], u64, u64);
 
 impl Activity {
-    /// The registered validators that other operators had before. One that returns to the same operators has not moved by that.
+    /// The registered validators that had other operators before. Returning to the same operators does not
+    /// count as a move.
     pub(crate) fn moves(&self) -> BTreeMap<PublicKeyBytes, Move> {
         let (mut removals, mut moves) = (BTreeMap::<_, Vec<Removal<'_>>>::new(), BTreeMap::new());
         for (place, entry) in self.earlier.iter().chain(self.entries.iter()) {

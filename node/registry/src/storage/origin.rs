@@ -1,9 +1,10 @@
-//! The snapshot that a registry began from, and what the chain says of it.
+//! The snapshot a registry was restored from, and whether it proved right.
 //!
-//! Whoever made a snapshot is not believed. Its state tells who the other operators and their validators are, and is followed from its block on. It
-//! gives this operator no share, and neither does a block after it: whether a share belongs to the validator it is registered for can only
-//! be told from all registrations before (`node/decisions/0051`). So nothing is signed by it. The contract's history is read beside it
-//! ([`crate::follower::second_reading`]), as quickly as on any first start, and takes its place; then it is read once more, held against the headers.
+//! A snapshot is untrusted. Its state lists the other operators and their validators, and is followed from
+//! its block on. It gives this operator no share, and neither does a later block: only all earlier
+//! registrations can show whether a share belongs to its validator (`node/decisions/0051`). So nothing is
+//! signed on its basis. The contract's history is synced beside it ([`crate::follower::second_reading`]), as
+//! quickly as on any first start, and replaces it; a second resync then verifies it against the headers.
 
 use execution::BlockRef;
 use serde::{Deserialize, Serialize};
@@ -12,24 +13,24 @@ use types::Root;
 
 use crate::error::RegistryError;
 
-/// Row of the binding table: number, hash and digest of the snapshot's block, and what was found out about it.
+/// Key in the binding table: number, hash and digest of the snapshot's block, and the verification result.
 const ORIGIN: &[u8] = b"snapshot";
-/// Row of the binding table: number, hash and digest of a block that was to be remembered.
+/// Key in the binding table: number, hash and digest of the milestone block.
 const MILESTONE: &[u8] = b"milestone";
 
 types::named_enum! {
-    /// What the contract's history says of a snapshot or a checkpoint.
+    /// Result of checking a snapshot or checkpoint against history.
     /// A variant is stored as its position, so new ones go last.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum Finding {
-        /// It is not read yet.
+        /// Not checked yet.
         Unread => "unread",
-        /// It has the same state at that block.
+        /// The state at its block matches.
         Same => "same",
-        /// Its block is not in the chain: it was reorganised, or never was.
+        /// Its block is not in the chain: it was reorged, or never existed.
         OtherBlock => "other_block",
-        /// The state at its block is another one.
+        /// The state at its block differs.
         OtherState => "other_state",
     }
 }
@@ -54,23 +55,23 @@ impl Milestone {
     }
 }
 
-/// The snapshot that a registry began from.
+/// The snapshot a registry started from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
     /// Its block and digest.
     pub snapshot: Milestone,
-    /// What the history says of it.
+    /// The result of verifying it.
     pub finding: Finding,
 }
 
 impl Origin {
-    /// Whether the state in use is still that of the snapshot.
+    /// Whether the live state is still the snapshot's.
     pub(crate) const fn is_in_use(&self) -> bool {
         matches!(self.finding, Finding::Unread)
     }
 
-    /// The same snapshot, held against what a reading found at its block; `None` if it came past no such block.
-    pub(crate) fn held_against(self, found: Option<Milestone>) -> Self {
+    /// Sets the finding by comparing with a resync's state at the snapshot's block; `None` if it passed none.
+    pub(crate) fn checked_against(self, found: Option<Milestone>) -> Self {
         let finding = match found {
             Some(found) if found == self.snapshot => Finding::Same,
             Some(found) if found.block == self.snapshot.block => Finding::OtherState,
@@ -93,7 +94,7 @@ pub(crate) fn load_origin(db: &RegistryDb) -> Result<Option<Origin>, RegistryErr
     Ok(Some(Origin { snapshot, finding }))
 }
 
-/// Notes where a registry began.
+/// Stores the snapshot's record.
 pub(crate) fn put_origin(batch: &mut Batch<RegistryTable>, origin: &Origin) {
     let code = match origin.finding {
         Finding::Unread => 0,
@@ -104,13 +105,12 @@ pub(crate) fn put_origin(batch: &mut Batch<RegistryTable>, origin: &Origin) {
     batch.put(RegistryTable::Binding, ORIGIN, [origin.snapshot.bytes(), vec![code]].concat());
 }
 
-/// The block that was to be remembered, if it was reached.
+/// Loads the milestone block and digest, if reached.
 pub(crate) fn load_milestone(db: &RegistryDb) -> Result<Option<Milestone>, RegistryError> {
     let Some(bytes) = db.get(RegistryTable::Binding, MILESTONE)? else { return Ok(None) };
     Milestone::read(&bytes).map(Some).ok_or_else(layout)
 }
 
-/// Remembers a block.
 pub(crate) fn put_milestone(batch: &mut Batch<RegistryTable>, milestone: &Milestone) {
     batch.put(RegistryTable::Binding, MILESTONE, milestone.bytes());
 }
@@ -121,8 +121,8 @@ mod tests {
 
     #[test]
     fn a_finding_is_written_by_its_place() {
-        let folder = tempfile::tempdir().unwrap();
-        let db = RegistryDb::open(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let db = RegistryDb::open(dir.path()).unwrap();
         assert_eq!(load_origin(&db).unwrap(), None);
         let block = BlockRef { number: 7, hash: Root::repeat_byte(1) };
         let snapshot = Milestone { block, digest: Root::repeat_byte(2) };
@@ -139,7 +139,7 @@ mod tests {
         let block = |number, hash| BlockRef { number, hash: Root::repeat_byte(hash) };
         let milestone = |block, digest| Milestone { block, digest: Root::repeat_byte(digest) };
         let origin = Origin { snapshot: milestone(block(7, 1), 2), finding: Finding::Unread };
-        let finding = |found| origin.held_against(found).finding;
+        let finding = |found| origin.checked_against(found).finding;
         assert_eq!(finding(Some(milestone(block(7, 1), 2))), Finding::Same);
         assert_eq!(finding(Some(milestone(block(7, 1), 3))), Finding::OtherState);
         assert_eq!(finding(Some(milestone(block(7, 9), 2))), Finding::OtherBlock);

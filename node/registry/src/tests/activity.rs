@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::following::Node;
 use super::keeping::{at, events, one_validator, setup, with_one_validator};
 use super::*;
-use crate::keeper::{Keeper, Other};
+use crate::keeper::{Keeper, ResyncedState};
 use crate::storage::activity::{Action, Activity, KEPT, RefusalReason};
 use crate::storage::db::LogPlace;
 
@@ -16,7 +16,7 @@ fn places(activity: &Activity) -> Vec<(u64, u64)> {
 
 #[test]
 fn events_are_committed_and_undone_with_their_blocks() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let third = vec![
         registration(owner(1), 9, &FOUR, 51),
         with_bad_ciphertext(registration(owner(1), 2, &FOUR, 52), 0),
@@ -33,17 +33,17 @@ fn events_are_committed_and_undone_with_their_blocks() {
     assert_eq!(places(&before), [(2, 0), (3, 0), (3, 1), (3, 2), (3, 3)], "not the same recipient again");
     drop(keeper);
 
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(*keeper.activity(), before);
     keeper.roll_back(at(2)).unwrap();
     drop(keeper);
-    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!((places(keeper.activity()), keeper.activity().highest_block), (vec![(2, 0)], 3));
 }
 
 #[test]
 fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let fee = alloy_primitives::U256::from(7);
     let third = vec![
         registration(owner(2), 0, &FOUR, 50),
@@ -62,15 +62,15 @@ fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
     let before = keeper.activity().clone();
     drop(keeper);
 
-    let rows = store::RegistryDb::open(folder.path()).unwrap().rows(store::RegistryTable::Activity, &[]);
+    let rows = store::RegistryDb::open(dir.path()).unwrap().rows(store::RegistryTable::Activity, &[]);
     assert_eq!(rows.unwrap().len(), 5);
-    assert_eq!(*Keeper::open(&setup(folder.path(), 1, &spy)).unwrap().activity(), before);
+    assert_eq!(*Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().activity(), before);
 }
 
 #[test]
 fn a_validator_has_moved_if_other_operators_had_it() {
     const OTHERS: [u64; 4] = [1, 2, 3, 5];
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let removed_in = |keeper: &Keeper| {
         Vec::from_iter(keeper.activity().moves().into_iter().map(|(key, moved)| (key, moved.removed_block)))
     };
@@ -86,19 +86,19 @@ fn a_validator_has_moved_if_other_operators_had_it() {
     assert_eq!(removed_in(&keeper), []);
     keeper.apply(&events(7, vec![registration(owner(1), 4, &OTHERS, 50)])).unwrap();
     drop(keeper);
-    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(removed_in(&keeper), [(key(50), 4)], "neither a second registration nor a restart hides it");
 }
 
 #[test]
 fn no_flood_of_events_hides_a_recent_move() {
     const OTHERS: [u64; 4] = [1, 2, 3, 5];
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let flood = || Vec::from_iter([7, 8].into_iter().cycle().take(KEPT).map(|to| redirection(owner(2), to)));
     let reopened = |keeper: Keeper| {
         let before = keeper.activity().clone();
         drop(keeper);
-        let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+        let keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
         assert_eq!(*keeper.activity(), before);
         keeper
     };
@@ -119,15 +119,15 @@ fn no_flood_of_events_hides_a_recent_move() {
 
 #[test]
 fn a_repaired_hole_brings_its_events() {
-    let (folders, spy) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Spy::new());
-    let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(folders[one].path(), &spy));
+    let (dirs, spy) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Spy::new());
+    let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(dirs[one].path(), &spy));
     keeper.apply(&events(3, vec![])).unwrap();
     whole.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     keeper
-        .change_over(Other { keeper: &whole, since: [].into(), again: [].into(), exact_from: None })
+        .change_over(ResyncedState { keeper: &whole, since: [].into(), again: [].into(), exact_from: None })
         .unwrap();
     drop(keeper);
-    let keeper = Keeper::open(&setup(folders[0].path(), 1, &spy)).unwrap();
+    let keeper = Keeper::open(&setup(dirs[0].path(), 1, &spy)).unwrap();
     assert_eq!(places(keeper.activity()), [(2, 0), (3, 0)]);
     assert_eq!(keeper.activity().repair.as_ref().map(|repair| repair.validators), Some(1));
 }
@@ -153,8 +153,8 @@ async fn the_published_events_follow_branch_and_finality() {
     chain.mine(&operators(4));
     chain.mine(&[operator_added(5)]);
     let backend = Backend::new(chain);
-    let (server, folder) = (Running::start(&backend).await, tempfile::tempdir().unwrap());
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let (server, dir) = (Running::start(&backend).await, tempfile::tempdir().unwrap());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     let mut activity = node.registry.activity();
     node.at_head(&backend).await;
     assert_eq!(places(activity.borrow().as_ref().unwrap()), [(2, 0)]);

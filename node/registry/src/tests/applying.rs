@@ -6,7 +6,7 @@ use types::{Address, OperatorId};
 
 use super::*;
 use crate::state::State;
-use crate::state::apply::{Judge, Malformed, Outcome, apply};
+use crate::state::apply::{EventContext, Malformed, Outcome, apply};
 
 /// A state and the operator whose view it is.
 struct World {
@@ -30,10 +30,11 @@ impl World {
         let owner_nonce = |key: &_, signature: &_, owner: &_, nonce: u16| {
             owner_nonce::verify(key, signature, owner, u64::from(nonce))
         };
-        let judge = Judge { own_text: Some(text.as_bytes()), decryptor: &opener, owner_nonce: &owner_nonce };
+        let judge =
+            EventContext { own_text: Some(text.as_bytes()), decryptor: &opener, owner_nonce: &owner_nonce };
         let applied = apply(&self.state, event, &judge);
         let before = self.state.clone();
-        applied.changes.iter().for_each(|change| self.state.absorb(change));
+        applied.changes.iter().for_each(|change| self.state.apply_change(change));
         // Whatever it did can be taken back.
         let mut back = self.state.clone();
         applied.changes.into_iter().rev().for_each(|change| back.revert(change));

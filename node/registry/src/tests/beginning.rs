@@ -31,10 +31,10 @@ fn chain_with(events: &[RegistryEvent]) -> Chain {
 async fn snapshot_of(chain: Chain) -> Snapshot {
     let backend = Backend::new(chain);
     let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 2, vec![server.http()], &Spy::new());
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 2, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
-    let snapshot = Snapshot::of_data_folder(folder.path(), None).unwrap();
+    let snapshot = Snapshot::of_data_folder(dir.path(), None).unwrap();
     node.kill().await;
     let mut file = Vec::new();
     snapshot.write(&mut file).unwrap();
@@ -101,7 +101,8 @@ async fn a_new_node_follows_a_snapshot_at_once_and_signs_when_it_has_read_the_hi
     assert_eq!(node.registry.set().own_active().count(), 3, "it is a registry like any other now");
 }
 
-/// Whatever the snapshot says, the node ends where the chain is, and never arms a share that is not its own there.
+/// Whatever the snapshot says, the node ends where the chain is, and never arms a share that is not its own
+/// there.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_that_lies_is_found_out_and_nothing_is_signed_by_it() {
     let five = [1, 2, 3, 5];
@@ -122,12 +123,12 @@ async fn a_snapshot_that_lies_is_found_out_and_nothing_is_signed_by_it() {
         let backend = Backend::new(chain());
         let mut snapshot = snapshot_of(chain_with(&events)).await;
         snapshot.block_hash = Some(backend.chain().hash(snapshot.block));
-        let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
-        snapshot.restore(folder.path(), &rules(), &operator_text(1)).unwrap();
+        let (dir, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+        snapshot.restore(dir.path(), &rules(), &operator_text(1)).unwrap();
         // What follows is judged by the wrong state at first.
         backend.change(|chain| chain.mine(&[registration(owner(1), 2, &FOUR, 52)]));
         let server = Running::start(&backend).await;
-        let node = start(folder.path(), &server, &spy);
+        let node = start(dir.path(), &server, &spy);
         found(&node, Finding::OtherState).await;
         proven(&node, &backend).await;
         let status = node.at_head(&backend).await;
@@ -148,10 +149,10 @@ async fn a_snapshot_of_a_block_that_is_not_in_the_chain_is_left() {
         let mut snapshot = snapshot_of(chain()).await;
         snapshot.block += ahead;
         snapshot.block_hash = Some(types::Root::repeat_byte(9));
-        let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
-        snapshot.restore(folder.path(), &rules(), &operator_text(1)).unwrap();
+        let (dir, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+        snapshot.restore(dir.path(), &rules(), &operator_text(1)).unwrap();
         let server = Running::start(&backend).await;
-        let node = start(folder.path(), &server, &spy);
+        let node = start(dir.path(), &server, &spy);
         found(&node, Finding::OtherBlock).await;
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 2, "{ahead} ahead");

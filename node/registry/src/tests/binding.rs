@@ -1,4 +1,4 @@
-//! A data folder belongs to one registry, one operator and one signing history.
+//! A data directory has one registry, one operator and one signing history.
 
 use std::path::Path;
 
@@ -11,8 +11,8 @@ use crate::error::RegistryError;
 use crate::keeper::{EventAt, EventBlock, Keeper, KeeperSetup, Range};
 
 /// Writes operators and one validator with our share.
-fn written(folder: &Path, spy: &Arc<Spy>) {
-    let mut keeper = Keeper::open(&setup(folder, 1, spy)).unwrap();
+fn written(dir: &Path, spy: &Arc<Spy>) {
+    let mut keeper = Keeper::open(&setup(dir, 1, spy)).unwrap();
     let block = BlockRef { number: 1, hash: Root::repeat_byte(1) };
     let all = operators(4).into_iter().chain([registration(owner(1), 0, &FOUR, 50)]);
     let event_at = |(index, event)| EventAt { index, topic: Root::ZERO, event: Some(event) };
@@ -29,11 +29,11 @@ fn refused(setup: &KeeperSetup) -> RegistryError {
 
 #[test]
 fn another_contract_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    written(folder.path(), &spy);
+    written(dir.path(), &spy);
     let rules = rules_with(Address::repeat_byte(0xc1), 0);
-    let error = refused(&KeeperSetup { rules, ..setup(folder.path(), 1, &spy) });
+    let error = refused(&KeeperSetup { rules, ..setup(dir.path(), 1, &spy) });
     assert!(matches!(error, RegistryError::OtherRegistry { what: "contract", .. }));
     assert!(error.to_string().contains("0xc0c0c0c0"), "{error}");
     assert!(error.to_string().contains("another data directory"), "{error}");
@@ -41,49 +41,49 @@ fn another_contract_is_refused() {
 
 #[test]
 fn another_operator_key_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    written(folder.path(), &spy);
-    assert!(matches!(refused(&setup(folder.path(), 2, &spy)), RegistryError::OtherOperator));
+    written(dir.path(), &spy);
+    assert!(matches!(refused(&setup(dir.path(), 2, &spy)), RegistryError::OtherOperator));
 }
 
 #[test]
 fn a_private_key_that_does_not_fit_the_public_one_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    written(folder.path(), &spy);
+    written(dir.path(), &spy);
     let decryptor = Arc::new(Opener(OperatorId(3)));
-    let error = refused(&KeeperSetup { decryptor, ..setup(folder.path(), 1, &spy) });
+    let error = refused(&KeeperSetup { decryptor, ..setup(dir.path(), 1, &spy) });
     assert!(matches!(error, RegistryError::OperatorKey));
 }
 
 #[test]
 fn a_lost_or_older_history_is_refused_and_a_newer_one_is_fine() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    written(folder.path(), &spy);
+    written(dir.path(), &spy);
     let set_history_version = |id, generation| {
         *spy.history_version.lock().unwrap() =
             HistoryVersion { id: FileId([id; 16]), generation: Generation(generation) };
     };
     set_history_version(1, 4);
-    let older = refused(&setup(folder.path(), 1, &spy));
+    let older = refused(&setup(dir.path(), 1, &spy));
     assert!(matches!(older, RegistryError::HistoryOlder { found: 4, expected: 5 }));
     set_history_version(2, 9);
-    assert!(matches!(refused(&setup(folder.path(), 1, &spy)), RegistryError::HistoryMissing));
+    assert!(matches!(refused(&setup(dir.path(), 1, &spy)), RegistryError::HistoryMissing));
     spy.asked();
     set_history_version(1, 9);
-    Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Resume)]);
 }
 
 #[test]
 fn a_new_registry_beside_an_old_history_begins_anew() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    written(folder.path(), &spy);
-    std::fs::remove_dir_all(folder.path().join("registry")).unwrap();
+    written(dir.path(), &spy);
+    std::fs::remove_dir_all(dir.path().join("registry")).unwrap();
     spy.asked();
-    written(folder.path(), &spy);
+    written(dir.path(), &spy);
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Anew)]);
 }

@@ -4,30 +4,35 @@ use contracts_abi::RegistryEvent;
 
 use super::keeping::{at, events, setup};
 use super::*;
-use crate::keeper::{Keeper, KeeperError, Other};
+use crate::keeper::{Keeper, KeeperError, ResyncedState};
 
 /// A keeper that has read these events, one block each.
-fn reading(folder: &std::path::Path, spy: &Arc<Spy>, all: &[Vec<RegistryEvent>]) -> Keeper {
-    let mut keeper = Keeper::open(&setup(folder, 1, spy)).unwrap();
+fn reading(dir: &std::path::Path, spy: &Arc<Spy>, all: &[Vec<RegistryEvent>]) -> Keeper {
+    let mut keeper = Keeper::open(&setup(dir, 1, spy)).unwrap();
     for (number, block) in (1..).zip(all) {
         keeper.apply(&events(number, block.clone())).unwrap();
     }
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     keeper
 }
 
-fn other(keeper: &Keeper) -> Other<'_> {
-    Other { keeper, since: BTreeMap::from([(key(51), 77)]), again: Default::default(), exact_from: None }
+fn other(keeper: &Keeper) -> ResyncedState<'_> {
+    ResyncedState {
+        keeper,
+        since: BTreeMap::from([(key(51), 77)]),
+        again: Default::default(),
+        exact_from: None,
+    }
 }
 
 /// The node missed the block in which one validator left and another one came.
 #[test]
 fn what_was_missed_is_put_right_and_the_rest_goes_on() {
-    let (folder, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (dir, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let spy = Spy::new();
     let both = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &FOUR, 52)];
     let missed = vec![removal(owner(1), &FOUR, 50), registration(owner(1), 2, &FOUR, 51), operator_added(5)];
-    let mut keeper = reading(folder.path(), &spy, &[operators(4), both.clone(), vec![], vec![]]);
+    let mut keeper = reading(dir.path(), &spy, &[operators(4), both.clone(), vec![], vec![]]);
     let whole = reading(second.path(), &Spy::new(), &[operators(4), both, missed, vec![]]);
     spy.asked();
     spy.since();
@@ -53,7 +58,7 @@ fn what_was_missed_is_put_right_and_the_rest_goes_on() {
     assert_eq!(spy.since(), [Some(77)], "since its own block");
     let digest = keeper.digest();
     drop((keeper, whole));
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     let mut whole = Keeper::open(&setup(second.path(), 1, &Spy::new())).unwrap();
     assert_eq!((keeper.digest(), keeper.cursor()), (digest, Some(at(4))));
     assert_eq!(whole.digest(), digest);
@@ -66,14 +71,14 @@ fn what_was_missed_is_put_right_and_the_rest_goes_on() {
 /// Keys of operators belong to others on the other branch.
 #[test]
 fn operators_can_change_places() {
-    let (folder, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (dir, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let swapped = |id: u64, of: u64| RegistryEvent::OperatorAdded {
         operator_id: id,
         owner: owner(0xee),
         public_key: operator_text(of).into_bytes(),
         fee: U256::ZERO,
     };
-    let mut keeper = reading(folder.path(), &Spy::new(), &[vec![swapped(1, 1), swapped(2, 2)]]);
+    let mut keeper = reading(dir.path(), &Spy::new(), &[vec![swapped(1, 1), swapped(2, 2)]]);
     let other_branch = reading(second.path(), &Spy::new(), &[vec![swapped(1, 2), swapped(2, 1)], vec![]]);
     keeper.change_over(other(&other_branch)).unwrap();
     assert_eq!(keeper.set().own_operator, Some(OperatorId(2)));
@@ -82,18 +87,18 @@ fn operators_can_change_places() {
 
 #[test]
 fn a_registry_of_an_older_version_is_not_proven_and_one_read_now_is() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    let keeper = reading(folder.path(), &spy, &[operators(4), vec![]]);
+    let keeper = reading(dir.path(), &spy, &[operators(4), vec![]]);
     assert!(keeper.is_proven());
     drop(keeper);
-    super::forget_the_proof(folder.path());
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    super::forget_the_proof(dir.path());
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert!(!keeper.is_proven());
     keeper.apply(&events(3, vec![])).unwrap();
     drop(keeper);
     assert!(
-        !Keeper::open(&setup(folder.path(), 1, &spy)).unwrap().is_proven(),
+        !Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().is_proven(),
         "new blocks prove nothing of old ones"
     );
 }

@@ -27,9 +27,9 @@ pub(super) const LOST: u64 = 43;
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_is_missing_from_the_index_is_found_in_the_history() {
     for receipts in [false, true] {
-        let (backend, server, folder) = served(chain()).await;
+        let (backend, server, dir) = served(chain()).await;
         (backend.script().omitted, backend.script().receipts) = (Some(LOST), receipts);
-        let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+        let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 2, "with receipts: {receipts}");
         let known = *node.registry.completeness().borrow();
@@ -44,20 +44,20 @@ async fn a_client_without_old_receipts_is_recognised_and_another_one_is_asked() 
     (pruned.script().pruned_below, pruned.script().receipts) = (100, true);
     whole.script().receipts = true;
     let (first, second) = (Running::start(&pruned).await, Running::start(&whole).await);
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![first.http()], &Spy::new());
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 1, vec![first.http()], &Spy::new());
     let status = node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
     assert!(status.problem.unwrap().to_string().contains(&first.address.to_string()), "it is named");
     assert!(node.registry.set().operators().is_empty(), "it is not believed");
     node.kill().await;
-    let node = Node::start(folder.path(), 1, vec![first.http(), second.ws()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![first.http(), second.ws()], &Spy::new());
     node.at_head(&whole).await;
     assert_eq!(node.registry.set().own_active().count(), 2);
 }
 
 /// Writes a registry as an older version did that missed a block.
-fn with_a_hole(folder: &std::path::Path, chain: &Chain, removed: bool) {
-    let mut keeper = Keeper::open(&setup(folder, 1, &Spy::new())).unwrap();
+fn with_a_hole(dir: &std::path::Path, chain: &Chain, removed: bool) {
+    let mut keeper = Keeper::open(&setup(dir, 1, &Spy::new())).unwrap();
     let at = |number| BlockRef { number, hash: chain.hash(number) };
     let range = |number, all: Vec<contracts_abi::RegistryEvent>| {
         let mut range: Range = super::keeping::events(number, all);
@@ -72,9 +72,9 @@ fn with_a_hole(folder: &std::path::Path, chain: &Chain, removed: bool) {
     }
     keeper.apply(&range(2, known)).unwrap();
     keeper.apply(&range(100, vec![])).unwrap();
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     drop(keeper);
-    super::forget_the_proof(folder);
+    super::forget_the_proof(dir);
 }
 
 /// Waits until something that was stored is put right.
@@ -87,12 +87,12 @@ pub(super) async fn repaired(node: &Node) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hole_that_an_older_version_left_is_found_and_duties_go_on_meanwhile() {
     let chain = chain();
-    let folder = tempfile::tempdir().unwrap();
-    with_a_hole(folder.path(), &chain, false);
+    let dir = tempfile::tempdir().unwrap();
+    with_a_hole(dir.path(), &chain, false);
     let backend = Backend::new(chain);
     let server = Running::start(&backend).await;
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     assert_eq!(node.registry.set().own_active().count(), 1);
     repaired(&node).await;
     node.at_head(&backend).await;
@@ -101,10 +101,10 @@ async fn a_hole_that_an_older_version_left_is_found_and_duties_go_on_meanwhile()
     assert_eq!(spy.asked(), [Asked::Arm(old, Arming::Resume), Asked::Arm(found, Arming::Anew)]);
     let digest = node.registry.status().digest;
     node.kill().await;
-    assert!(!folder.path().join("registry.check").exists());
+    assert!(!dir.path().join("registry.check").exists());
 
     // It is done once.
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[]));
     node.at_head(&backend).await;
@@ -121,13 +121,13 @@ async fn a_hole_that_an_older_version_left_is_found_and_duties_go_on_meanwhile()
 #[tokio::test(flavor = "multi_thread")]
 async fn a_validator_that_turns_out_to_be_gone_stops() {
     let chain = chain();
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     // It knows validator 52, which nobody registered on this chain.
-    with_a_hole(folder.path(), &chain, true);
+    with_a_hole(dir.path(), &chain, true);
     let backend = Backend::new(chain);
     let server = Running::start(&backend).await;
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &spy);
     repaired(&node).await;
     node.at_head(&backend).await;
     assert!(node.registry.set().validator(&key(52)).is_none());
@@ -136,9 +136,9 @@ async fn a_validator_that_turns_out_to_be_gone_stops() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_limit_is_learnt_once_and_not_with_each_question() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     backend.script().most_blocks = 10;
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     let asked = backend.log_calls.load(Ordering::SeqCst);
     assert!(asked < 60, "{asked} questions for 244 blocks");

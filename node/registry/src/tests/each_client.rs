@@ -16,9 +16,9 @@ test_support::with_each_execution_client!(
 
 async fn history_new_blocks_and_a_reorganisation_are_followed(habits: Habits) {
     for url in [Running::http, Running::ws] {
-        let (backend, folder) = (Backend::of(habits, chain()), tempfile::tempdir().unwrap());
+        let (backend, dir) = (Backend::of(habits, chain()), tempfile::tempdir().unwrap());
         let server = Running::start(&backend).await;
-        let node = Node::start(folder.path(), 1, vec![url(&server)], &Spy::new());
+        let node = Node::start(dir.path(), 1, vec![url(&server)], &Spy::new());
         node.at_head(&backend).await;
         backend.change(|chain| chain.mine(&[removal(owner(1), &FOUR, 51)]));
         node.at_head(&backend).await;
@@ -34,19 +34,19 @@ async fn history_new_blocks_and_a_reorganisation_are_followed(habits: Habits) {
 }
 
 async fn its_pruned_blocks_come_from_a_history_client(habits: Habits) {
-    let (backend, folder) = (Backend::of(habits, chain()), tempfile::tempdir().unwrap());
+    let (backend, dir) = (Backend::of(habits, chain()), tempfile::tempdir().unwrap());
     backend.script().keeps = Some(100);
     let server = Running::start(&backend).await;
     let history = Running::start(&Backend::of(habits, chain())).await;
     let with_history = |follower: crate::follower::Follower| follower.with_history_urls(&[history.http()]);
-    let node = Node::start_as(folder.path(), vec![server.http()], timing(), with_history);
+    let node = Node::start_as(dir.path(), vec![server.http()], timing(), with_history);
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 2);
 }
 
 /// With an empty database it has block 0, no contract, and no distance to tell.
 async fn it_is_waited_for_while_it_syncs_anew(habits: Habits) {
-    let (backend, folder) = (Backend::of(habits, short_chain(5)), tempfile::tempdir().unwrap());
+    let (backend, dir) = (Backend::of(habits, short_chain(5)), tempfile::tempdir().unwrap());
     let wipe = |is_empty: bool| {
         let hidden = if is_empty { backend.chain().head() } else { 0 };
         let mut script = backend.script();
@@ -59,7 +59,7 @@ async fn it_is_waited_for_while_it_syncs_anew(habits: Habits) {
     wipe(true);
     let server = Running::start(&backend).await;
     assert!(Probe::connect(&server.http(), &rules(), timing().request).await.unwrap().lags);
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     waits(&node).await;
     wipe(false);
     let before = node.at_head(&backend).await;

@@ -8,18 +8,19 @@ use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
 use crate::keeper::{Keeper, Range};
 
-/// Only the last 20 blocks are proven before the duties begin. The rest is read from the client's index, as on a public network.
-pub(super) fn start(folder: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {
+/// Only the last 20 blocks are proven before the duties begin. The rest is read from the client's index, as
+/// on a public network.
+pub(super) fn start(dir: &std::path::Path, server: &Running, spy: &Arc<Spy>) -> Node {
     let timing = Timing { proven_first: 20, ..timing() };
-    Node::start_with(folder, 1, vec![server.http()], spy, rules(), timing)
+    Node::start_with(dir, 1, vec![server.http()], spy, rules(), timing)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_begin_before_a_long_history_is_proven_and_what_was_missing_is_found_then() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     (backend.script().omitted, backend.script().receipts) = (Some(LOST), true);
     let spy = Spy::new();
-    let node = start(folder.path(), &server, &spy);
+    let node = start(dir.path(), &server, &spy);
     repaired(&node).await;
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 2);
@@ -34,10 +35,10 @@ async fn a_block_that_is_missing_among_the_newest_is_found_before_the_duties_beg
     let mut chain = chain();
     chain.mine(&[removal(owner(1), &FOUR, 51)]);
     chain.mine_empty(10);
-    let (backend, server, folder) = served(chain).await;
+    let (backend, server, dir) = served(chain).await;
     (backend.script().omitted, backend.script().receipts) = (Some(244), true);
     let spy = Spy::new();
-    let node = start(folder.path(), &server, &spy);
+    let node = start(dir.path(), &server, &spy);
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 1);
     assert_eq!(node.registry.completeness().borrow().holes, 1);
@@ -45,23 +46,23 @@ async fn a_block_that_is_missing_among_the_newest_is_found_before_the_duties_beg
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_without_old_receipts_is_not_begun_with() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     (backend.script().pruned_below, backend.script().receipts) = (100, true);
-    let node = start(folder.path(), &server, &Spy::new());
+    let node = start(dir.path(), &server, &Spy::new());
     node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
     assert!(node.registry.set().operators().is_empty(), "it is not believed");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_follows_reads_headers_however_long_it_was_away() {
-    let (backend, server, folder, node) = followed(chain()).await;
+    let (backend, server, dir, node) = followed(chain()).await;
     node.kill().await;
     backend.change(|chain: &mut Chain| {
         chain.mine(&[removal(owner(1), &FOUR, 51)]);
         chain.mine_empty(100);
     });
     backend.script().omitted = Some(244);
-    let node = start(folder.path(), &server, &Spy::new());
+    let node = start(dir.path(), &server, &Spy::new());
     node.at_head(&backend).await;
     assert_eq!(node.registry.set().own_active().count(), 1);
     let known = *node.registry.completeness().borrow();
@@ -70,17 +71,17 @@ async fn a_node_that_follows_reads_headers_however_long_it_was_away() {
 
 #[test]
 fn that_a_history_is_not_proven_is_remembered() {
-    let (folder, _spy, mut keeper) = fresh();
+    let (dir, _spy, mut keeper) = fresh();
     keeper.apply(&Range { is_proven: false, ..events(1, operators(4)) }).unwrap();
     keeper.apply(&events(2, vec![])).unwrap();
     assert!(!keeper.is_proven());
     drop(keeper);
-    assert!(!Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap().is_proven());
+    assert!(!Keeper::open(&setup(dir.path(), 1, &Spy::new())).unwrap().is_proven());
 }
 
 #[test]
 fn a_range_that_is_not_applied_takes_no_proof_away() {
-    let (_folder, _spy, mut keeper) = with_operators(4);
+    let (_dir, _spy, mut keeper) = with_operators(4);
     keeper.break_disk();
     let unproven = Range { is_proven: false, ..events(2, vec![]) };
     assert!(keeper.apply(&unproven).is_err());

@@ -39,30 +39,30 @@ pub(super) struct Node {
 }
 
 impl Node {
-    pub(super) fn start(folder: &Path, own: u64, urls: Vec<Url>, spy: &Arc<Spy>) -> Self {
-        Self::start_with(folder, own, urls, spy, rules(), timing())
+    pub(super) fn start(dir: &Path, own: u64, urls: Vec<Url>, spy: &Arc<Spy>) -> Self {
+        Self::start_with(dir, own, urls, spy, rules(), timing())
     }
 
     pub(super) fn start_with(
-        folder: &Path,
+        dir: &Path,
         own: u64,
         urls: Vec<Url>,
         spy: &Arc<Spy>,
         rules: Arc<NetworkRules>,
         timing: Timing,
     ) -> Self {
-        let (registry, follower) = Self::open(folder, own, urls, spy, rules, timing);
+        let (registry, follower) = Self::open(dir, own, urls, spy, rules, timing);
         Self { registry, task: tokio::spawn(follower.run()) }
     }
 
     /// Operator 1, with a follower that is prepared so.
     pub(super) fn start_as(
-        folder: &Path,
+        dir: &Path,
         urls: Vec<Url>,
         timing: Timing,
         prepare: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        let (registry, follower) = Self::open(folder, 1, urls, &Spy::new(), rules(), timing);
+        let (registry, follower) = Self::open(dir, 1, urls, &Spy::new(), rules(), timing);
         Self { registry, task: tokio::spawn(prepare(follower).run()) }
     }
 
@@ -75,19 +75,21 @@ impl Node {
     }
 
     fn open(
-        folder: &Path,
+        dir: &Path,
         own: u64,
         urls: Vec<Url>,
         spy: &Arc<Spy>,
         rules: Arc<NetworkRules>,
         timing: Timing,
     ) -> (Registry, Follower) {
-        let folder = folder.to_owned();
-        let config = RegistryConfig { folder, rules, urls, operator_key_text: operator_text(own), timing };
+        let dir = dir.to_owned();
+        let config =
+            RegistryConfig { folder: dir, rules, urls, operator_key_text: operator_text(own), timing };
         loop {
             let decryptor = Arc::new(Opener(OperatorId(own)));
             match Registry::open(config.clone(), decryptor, Arc::<Spy>::clone(spy)) {
-                // The last commit of the one before is still on its way: it ends by itself, in a process that goes on.
+                // The last commit of the one before is still on its way: it ends by itself, in a process that
+                // goes on.
                 Err(RegistryError::Store(StoreError::InUse { .. })) => {
                     std::thread::sleep(Duration::from_millis(2));
                 }
@@ -131,19 +133,19 @@ impl Node {
     }
 }
 
-/// A client of this chain, and a folder for a node.
+/// A client of this chain, and a data directory.
 pub(super) async fn served(chain: Chain) -> (Arc<Backend>, Running, TempDir) {
     let backend = Backend::new(chain);
     let server = Running::start(&backend).await;
     (backend, server, tempfile::tempdir().unwrap())
 }
 
-/// The same, and operator 1 in that folder, at the head.
+/// The same, with operator 1 running there, at the head.
 pub(super) async fn followed(chain: Chain) -> (Arc<Backend>, Running, TempDir, Node) {
-    let (backend, server, folder) = served(chain).await;
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let (backend, server, dir) = served(chain).await;
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
-    (backend, server, folder, node)
+    (backend, server, dir, node)
 }
 
 /// Operators, one validator, and so many empty blocks.
@@ -170,10 +172,10 @@ fn long_chain() -> Chain {
 async fn history_then_live_over_http_and_websocket_give_one_digest() {
     let backend = Backend::new(long_chain());
     let server = Running::start(&backend).await;
-    let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
     let (http, ws) = (server.http(), server.ws());
-    let first = Node::start(folders[0].path(), 1, vec![http], &Spy::new());
-    let second = Node::start(folders[1].path(), 2, vec![ws], &Spy::new());
+    let first = Node::start(dirs[0].path(), 1, vec![http], &Spy::new());
+    let second = Node::start(dirs[1].path(), 2, vec![ws], &Spy::new());
     let digests = [first.at_head(&backend).await.digest, second.at_head(&backend).await.digest];
     assert_eq!(digests[0], digests[1]);
     assert_eq!(first.registry.set().own_active().count(), 5);
@@ -194,15 +196,15 @@ async fn history_then_live_over_http_and_websocket_give_one_digest() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restart_goes_on_at_the_cursor() {
-    let (backend, server, folder) = served(long_chain()).await;
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let (backend, server, dir) = served(long_chain()).await;
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     let before = node.at_head(&backend).await;
     node.kill().await;
     backend.change(|chain| chain.mine(&[registration(owner(1), 5, &FOUR, 60)]));
     backend.log_calls.store(0, Ordering::SeqCst);
 
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     assert_eq!(
         node.registry.status().digest,
         before.digest,
@@ -223,9 +225,9 @@ async fn a_restart_goes_on_at_the_cursor() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dropped_connection_is_made_again_and_nothing_is_lost() {
     for websocket in [false, true] {
-        let (backend, server, folder) = served(long_chain()).await;
+        let (backend, server, dir) = served(long_chain()).await;
         let url = if websocket { server.ws() } else { server.http() };
-        let node = Node::start(folder.path(), 1, vec![url], &Spy::new());
+        let node = Node::start(dir.path(), 1, vec![url], &Spy::new());
         node.at_head(&backend).await;
         let address = server.stop().await;
         let lost =
@@ -244,9 +246,9 @@ async fn a_dropped_connection_is_made_again_and_nothing_is_lost() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_limits_its_answers_is_asked_for_less() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     backend.script().most_blocks = 3;
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     let limited = node.at_head(&backend).await.digest;
     backend.script().most_blocks = u64::MAX;
     let other = tempfile::tempdir().unwrap();
@@ -256,9 +258,9 @@ async fn a_client_that_limits_its_answers_is_asked_for_less() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_registry_is_read_up_to_the_follow_distance() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     let rules = rules_with(contract(), 8);
-    let node = Node::start_with(folder.path(), 1, vec![server.http()], &Spy::new(), rules, timing());
+    let node = Node::start_with(dir.path(), 1, vec![server.http()], &Spy::new(), rules, timing());
     let read = backend.chain().head() - 8;
     let hash = backend.chain().hash(read);
     node.at(read, hash).await;
@@ -271,10 +273,10 @@ async fn the_registry_is_read_up_to_the_follow_distance() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shares_are_armed_before_their_validator_is_published() {
-    let (backend, server, folder) = served(Chain::new()).await;
+    let (backend, server, dir) = served(Chain::new()).await;
     backend.change(|chain| chain.mine(&operators(4)));
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &spy);
     node.at_head(&backend).await;
     let sets = node.registry.sets();
     let published_early = Arc::new(AtomicBool::new(false));
@@ -296,9 +298,9 @@ async fn shares_are_armed_before_their_validator_is_published() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn exits_are_told_when_they_happen_and_not_from_the_past() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 50)]));
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &Spy::new());
     let mut exits = node.registry.exits();
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 51)]));
@@ -310,9 +312,9 @@ async fn exits_are_told_when_they_happen_and_not_from_the_past() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 7)]));
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &Spy::new());
     let mut changes = node.registry.recipient_changes();
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 8)]));
@@ -324,7 +326,7 @@ async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
     node.kill().await;
 
     backend.change(|chain| chain.mine(&[redirection(owner(1), 9)]));
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &Spy::new());
     let mut changes = node.registry.recipient_changes();
     node.at_head(&backend).await;
     backend.change(|chain| chain.mine(&[redirection(owner(1), 10)]));
@@ -334,9 +336,9 @@ async fn a_new_recipient_is_told_when_it_is_set_and_not_from_the_past() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_is_asked_for_while_the_client_is_away_is_written_down() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     node.at_head(&backend).await;
     spy.asked();
     let address = server.stop().await;
@@ -352,9 +354,9 @@ async fn an_exit_that_is_asked_for_while_the_client_is_away_is_written_down() {
 /// A history that takes no more writes takes them again after a restart only: until then the block waits.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &spy);
     node.at_head(&backend).await;
     spy.fail(true);
     backend.change(|chain| chain.mine(&[exit(owner(1), &FOUR, 50)]));
@@ -363,7 +365,7 @@ async fn an_exit_that_could_not_be_written_down_is_read_again_after_a_restart() 
     node.kill().await;
 
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.ws()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.ws()], &spy);
     node.at_head(&backend).await;
     let kept = spy.asked().into_iter().find_map(|asked| match asked {
         Asked::KeepExits(requests) => Some(requests),
@@ -381,8 +383,8 @@ async fn logs_of_other_shape_are_skipped_and_counted() {
     let anonymous = (Vec::new(), vec![1, 2, 3]);
     backend.change(|chain| chain.mine_logs(vec![truncated, unknown, anonymous, added]));
     let server = Running::start(&backend).await;
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     let status = node.at_head(&backend).await;
     assert_eq!(status.skipped, 1, "the truncated one; the others are none of its events");
     assert_eq!(node.registry.set().own_operator, Some(OperatorId(1)));
@@ -390,10 +392,10 @@ async fn logs_of_other_shape_are_skipped_and_counted() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn blocks_that_cannot_be_applied_are_tried_again() {
-    let (backend, server, folder) = served(long_chain()).await;
+    let (backend, server, dir) = served(long_chain()).await;
     let spy = Spy::new();
     spy.fail(true);
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     let ill = node.until(|status| matches!(status.problem, Some(crate::Problem::Internal { .. }))).await;
     assert!(ill.problem.unwrap().to_string().contains("the signing history is stopped"));
     assert!(node.registry.set().validators().is_empty(), "nothing is published that is not committed");
@@ -405,8 +407,8 @@ async fn blocks_that_cannot_be_applied_are_tried_again() {
 /// A chain without our operator gives a set without our shares, whatever else is in it.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_that_is_not_registered_has_no_shares() {
-    let (backend, server, folder) = served(long_chain()).await;
-    let node = Node::start(folder.path(), 9, vec![server.http()], &Spy::new());
+    let (backend, server, dir) = served(long_chain()).await;
+    let node = Node::start(dir.path(), 9, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     let set = node.registry.set();
     assert_eq!((set.own_operator, set.own_active().count(), set.validators().len()), (None, 0, 5));
@@ -419,9 +421,9 @@ async fn an_operator_that_is_not_registered_has_no_shares() {
 async fn a_database_that_failed_is_opened_anew() {
     let backend = Backend::new(long_chain());
     let server = Running::start(&backend).await;
-    let (folder, sound) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (dir, sound) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (registry, mut follower) =
-        Node::open(folder.path(), 1, vec![server.http()], &Spy::new(), rules(), timing());
+        Node::open(dir.path(), 1, vec![server.http()], &Spy::new(), rules(), timing());
     follower.break_disk();
     let mut statuses = registry.statuses();
     let node = Node { registry, task: tokio::spawn(follower.run()) };
@@ -438,12 +440,12 @@ async fn a_database_that_failed_is_opened_anew() {
 /// The registry of an older version is checked beside its use: that must not keep it from going on.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_reading_whose_disk_failed_holds_nobody_up() {
-    let (backend, server, folder, node) = followed(long_chain()).await;
+    let (backend, server, dir, node) = followed(long_chain()).await;
     node.kill().await;
-    super::forget_the_proof(folder.path());
+    super::forget_the_proof(dir.path());
     let (registry, mut follower) =
-        Node::open(folder.path(), 1, vec![server.http()], &Spy::new(), rules(), timing());
-    follower.break_second_reading();
+        Node::open(dir.path(), 1, vec![server.http()], &Spy::new(), rules(), timing());
+    follower.break_resync();
     let node = Node { registry, task: tokio::spawn(follower.run()) };
     for _ in 0..2 {
         backend.change(|chain| chain.mine(&[]));
@@ -461,8 +463,8 @@ async fn the_follower_changes_over_to_clients_that_are_configured_later() {
     chain.mine_empty(5);
     let backend = Backend::new(chain);
     let (old, new) = (Running::start(&backend).await, Running::start(&backend).await);
-    let folder = tempfile::tempdir().unwrap();
-    let (registry, follower) = Node::open(folder.path(), 1, vec![old.http()], &Spy::new(), rules(), timing());
+    let dir = tempfile::tempdir().unwrap();
+    let (registry, follower) = Node::open(dir.path(), 1, vec![old.http()], &Spy::new(), rules(), timing());
     let (urls, changes) = tokio::sync::watch::channel(vec![old.http()]);
     let node = Node { registry, task: tokio::spawn(follower.with_changing_urls(changes).run()) };
     node.at_head(&backend).await;

@@ -13,9 +13,9 @@ use crate::keeper::{
 };
 use crate::state::set::RecipientChange;
 
-pub(super) fn setup(folder: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
+pub(super) fn setup(dir: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
     KeeperSetup {
-        folder: folder.to_owned(),
+        dir: dir.to_owned(),
         rules: rules(),
         own_text: operator_text(own).into_bytes().into(),
         decryptor: Arc::new(Opener(OperatorId(own))),
@@ -47,37 +47,37 @@ pub(super) fn events(number: u64, events: Vec<RegistryEvent>) -> Range {
 }
 
 /// After block 2: four operators, and a validator of the first owner that is ours.
-pub(super) fn with_one_validator(folder: &Path, spy: &Arc<Spy>) -> Keeper {
-    let mut keeper = Keeper::open(&setup(folder, 1, spy)).unwrap();
+pub(super) fn with_one_validator(dir: &Path, spy: &Arc<Spy>) -> Keeper {
+    let mut keeper = Keeper::open(&setup(dir, 1, spy)).unwrap();
     keeper.apply(&events(1, operators(4))).unwrap();
     keeper.apply(&events(2, vec![registration(owner(1), 0, &FOUR, 50)])).unwrap();
     keeper
 }
 
-/// The keeper of operator 1 in a new folder.
+/// Operator 1's keeper in a new directory.
 pub(super) fn fresh() -> (TempDir, Arc<Spy>, Keeper) {
-    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
-    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
-    (folder, spy, keeper)
+    let (dir, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
+    (dir, spy, keeper)
 }
 
 /// The same after block 1, with so many operators.
 pub(super) fn with_operators(count: u64) -> (TempDir, Arc<Spy>, Keeper) {
-    let (folder, spy, mut keeper) = fresh();
+    let (dir, spy, mut keeper) = fresh();
     keeper.apply(&events(1, operators(count))).unwrap();
-    (folder, spy, keeper)
+    (dir, spy, keeper)
 }
 
-/// [`with_one_validator`] in a new folder.
+/// [`with_one_validator`] in a temp dir.
 pub(super) fn one_validator() -> (TempDir, Arc<Spy>, Keeper) {
-    let (folder, spy) = (tempfile::tempdir().unwrap(), Spy::new());
-    let keeper = with_one_validator(folder.path(), &spy);
-    (folder, spy, keeper)
+    let (dir, spy) = (tempfile::tempdir().unwrap(), Spy::new());
+    let keeper = with_one_validator(dir.path(), &spy);
+    (dir, spy, keeper)
 }
 
 #[test]
 fn a_restart_finds_what_was_committed() {
-    let (folder, spy, mut keeper) = fresh();
+    let (dir, spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     let report = keeper.apply(&events(6, vec![registration(owner(1), 0, &FOUR, 50)])).unwrap();
     assert!(report.changed);
@@ -87,7 +87,7 @@ fn a_restart_finds_what_was_committed() {
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Anew)]);
     drop(keeper);
 
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!((keeper.cursor(), keeper.digest()), (Some(at(9)), digest));
     assert_eq!(keeper.set().validators(), set.validators());
     assert_eq!(keeper.set().own_operator, Some(OperatorId(1)));
@@ -103,8 +103,8 @@ fn operators_of_one_log_have_one_digest_that_tells_states_and_blocks_apart() {
     ];
     let digests: Vec<_> = [1, 3, 5, 9]
         .map(|own| {
-            let folder = tempfile::tempdir().unwrap();
-            let mut keeper = Keeper::open(&setup(folder.path(), own, &Spy::new())).unwrap();
+            let dir = tempfile::tempdir().unwrap();
+            let mut keeper = Keeper::open(&setup(dir.path(), own, &Spy::new())).unwrap();
             log.each_ref().map(|range| {
                 keeper.apply(range).unwrap();
                 keeper.digest().unwrap()
@@ -115,7 +115,7 @@ fn operators_of_one_log_have_one_digest_that_tells_states_and_blocks_apart() {
     let [a, b, c] = digests[0];
     assert!(a != b && b != c);
 
-    let (_folder, _spy, mut keeper) = fresh();
+    let (_dir, _spy, mut keeper) = fresh();
     log.iter().for_each(|range| drop(keeper.apply(range).unwrap()));
     keeper.apply(&events(8, vec![])).unwrap();
     assert_ne!(keeper.digest(), Some(c), "the block number is part of it");
@@ -123,14 +123,14 @@ fn operators_of_one_log_have_one_digest_that_tells_states_and_blocks_apart() {
 
 #[test]
 fn shares_are_armed_anew_with_each_return_and_let_go_with_each_leave() {
-    let (_folder, spy, mut keeper) = one_validator();
+    let (_dir, spy, mut keeper) = one_validator();
     spy.asked();
     let ours = vec![place(50, 1)];
     keeper.apply(&events(3, vec![liquidation(owner(1), &FOUR)])).unwrap();
     assert_eq!(spy.asked(), [Asked::Disarm(ours.clone())]);
     keeper.apply(&events(4, vec![reactivation(owner(1), &FOUR)])).unwrap();
     assert_eq!(spy.asked(), [Asked::Arm(ours.clone(), Arming::Anew)]);
-    // Away and back within one block: other marks may have been set elsewhere meanwhile.
+    // Away and back within one block: watermarks may have risen elsewhere meanwhile.
     keeper.apply(&events(5, vec![liquidation(owner(1), &FOUR), reactivation(owner(1), &FOUR)])).unwrap();
     assert_eq!(spy.asked(), [Asked::Arm(ours.clone(), Arming::Anew)]);
     keeper.apply(&events(6, vec![RegistryEvent::OperatorRemoved { operator_id: 1 }])).unwrap();
@@ -166,8 +166,8 @@ fn a_signer_that_does_not_answer_makes_no_share_unusable() {
         }
     }
 
-    let folder = tempfile::tempdir().unwrap();
-    let mut setup = setup(folder.path(), 1, &Spy::new());
+    let dir = tempfile::tempdir().unwrap();
+    let mut setup = setup(dir.path(), 1, &Spy::new());
     setup.decryptor = Arc::new(Flaky(setup.decryptor, AtomicUsize::new(0)));
     let mut keeper = Keeper::open(&setup).unwrap();
     keeper.apply(&events(1, operators(4))).unwrap();
@@ -180,7 +180,7 @@ fn a_signer_that_does_not_answer_makes_no_share_unusable() {
 
 #[test]
 fn blocks_whose_shares_cannot_be_armed_leave_no_trace() {
-    let (folder, spy, mut keeper) = with_operators(4);
+    let (dir, spy, mut keeper) = with_operators(4);
     let digest = keeper.digest();
     let added = events(2, vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &FOUR, 51)]);
     spy.fail(true);
@@ -191,12 +191,12 @@ fn blocks_whose_shares_cannot_be_armed_leave_no_trace() {
     keeper.apply(&added).unwrap();
     assert_eq!(keeper.set().own_active().count(), 2);
     drop(keeper);
-    assert_eq!(Keeper::open(&setup(folder.path(), 1, &spy)).unwrap().cursor(), Some(at(2)));
+    assert_eq!(Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().cursor(), Some(at(2)));
 }
 
 #[test]
 fn a_commit_that_fails_leaves_neither_rows_nor_cursor() {
-    let (folder, spy, mut keeper) = fresh();
+    let (dir, spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     let (digest, undo) = (keeper.digest(), keeper.known_blocks());
     keeper.break_disk();
@@ -207,7 +207,7 @@ fn a_commit_that_fails_leaves_neither_rows_nor_cursor() {
     drop(keeper);
 
     // Whatever reached the file, rows and cursor are of one block: all of it, or nothing.
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     match keeper.cursor().map(|cursor| cursor.number) {
         Some(5) => assert!(keeper.set().validators().is_empty()),
         Some(6) => assert_eq!(keeper.set().validators().len(), 1),
@@ -222,7 +222,7 @@ fn a_commit_that_fails_leaves_neither_rows_nor_cursor() {
 
 #[test]
 fn blocks_are_applied_once_and_in_order() {
-    let (_folder, _spy, mut keeper) = fresh();
+    let (_dir, _spy, mut keeper) = fresh();
     keeper.apply(&events(5, operators(4))).unwrap();
     for number in [4, 5] {
         assert!(matches!(keeper.apply(&events(number, vec![])), Err(KeeperError::NotAfter { .. })));
@@ -231,7 +231,7 @@ fn blocks_are_applied_once_and_in_order() {
 
 #[test]
 fn undecodable_logs_use_up_no_nonce() {
-    let (_folder, _spy, mut keeper) = with_operators(4);
+    let (_dir, _spy, mut keeper) = with_operators(4);
     let skipped = keeper.apply(&block(2, vec![None, Some(removal(owner(1), &FOUR, 50)), None])).unwrap();
     assert_eq!((skipped.skipped, skipped.changed), (3, false));
     keeper.apply(&events(3, vec![registration(owner(1), 0, &FOUR, 50)])).unwrap();
@@ -240,7 +240,7 @@ fn undecodable_logs_use_up_no_nonce() {
 
 #[test]
 fn bulk_registrations_take_consecutive_nonces_refused_ones_included() {
-    let (_folder, _spy, mut keeper) = with_operators(4);
+    let (_dir, _spy, mut keeper) = with_operators(4);
     let mut bulk: Vec<RegistryEvent> =
         (0..6).map(|nonce| registration(owner(1), nonce, &FOUR, 50 + u8::try_from(nonce).unwrap())).collect();
     bulk[2] = with_shares(bulk[2].clone(), |shares| shares[0] ^= 1);
@@ -253,10 +253,10 @@ fn bulk_registrations_take_consecutive_nonces_refused_ones_included() {
 
 #[test]
 fn exits_are_reported_with_their_block() {
-    let (_folder, _spy, mut keeper) = with_operators(5);
+    let (_dir, _spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     let report =
         keeper.apply(&events(3, vec![exit(owner(1), &FOUR, 51), exit(owner(1), &FOUR, 50)])).unwrap();
     let told: Vec<_> =
@@ -267,11 +267,11 @@ fn exits_are_reported_with_their_block() {
 /// The event is read once: the cursor does not go past it before the request is on disk.
 #[test]
 fn exits_of_our_validators_are_written_down_before_their_block_is_applied() {
-    let (folder, spy, mut keeper) = with_operators(5);
+    let (dir, spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(1), 1, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
     spy.asked();
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     let exits = events(3, vec![exit(owner(1), &FOUR, 50), exit(owner(1), &[2, 3, 4, 5], 51)]);
     spy.fail(true);
     assert!(matches!(keeper.apply(&exits), Err(KeeperError::Exits(_))));
@@ -279,7 +279,7 @@ fn exits_of_our_validators_are_written_down_before_their_block_is_applied() {
     drop(keeper);
 
     spy.fail(false);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(keeper.cursor(), Some(at(2)));
     spy.asked();
     let request = ExitRequest { validator: key(50), own: true, block: at(3), timestamp: 77 };
@@ -291,7 +291,7 @@ fn exits_of_our_validators_are_written_down_before_their_block_is_applied() {
 
 #[test]
 fn new_recipients_are_reported_where_they_pay_for_validators_of_ours() {
-    let (_folder, _spy, mut keeper) = with_operators(5);
+    let (_dir, _spy, mut keeper) = with_operators(5);
     let added = vec![registration(owner(1), 0, &FOUR, 50), registration(owner(2), 0, &[2, 3, 4, 5], 51)];
     keeper.apply(&events(2, added)).unwrap();
     let told = |keeper: &mut Keeper, number, timestamp, recipient| {
@@ -301,7 +301,7 @@ fn new_recipients_are_reported_where_they_pay_for_validators_of_ours() {
         keeper.apply(&range).unwrap().recipients
     };
     assert_eq!(told(&mut keeper, 3, 77, 7), [], "a chain that is read for the first time");
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     assert_eq!(told(&mut keeper, 4, 0, 8), [], "far below the head");
     let change = RecipientChange { owner: owner(1), block: at(5), timestamp: 77 };
     assert_eq!(told(&mut keeper, 5, 77, 9), [change], "the other owner has no validator of ours");
@@ -310,7 +310,7 @@ fn new_recipients_are_reported_where_they_pay_for_validators_of_ours() {
 
 #[test]
 fn exits_of_the_history_are_nobodys_request() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     spy.asked();
     let told = |keeper: &mut Keeper, number, timestamp| {
         let mut range = events(number, vec![exit(owner(1), &FOUR, 50)]);
@@ -319,13 +319,13 @@ fn exits_of_the_history_are_nobodys_request() {
     };
     assert_eq!(told(&mut keeper, 3, 77), 0, "a chain that is read for the first time");
     drop(keeper);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     spy.asked();
     assert_eq!(told(&mut keeper, 4, 77), 0, "a restart does not end the first reading");
     assert!(spy.asked().is_empty());
-    keeper.arrive().unwrap();
+    keeper.finish_sync().unwrap();
     drop(keeper);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     spy.asked();
     assert_eq!(told(&mut keeper, 5, 77), 1, "while the node was away");
     assert_eq!(spy.asked().len(), 1);
@@ -333,7 +333,7 @@ fn exits_of_the_history_are_nobodys_request() {
 
 #[test]
 fn going_back_restores_every_row_and_the_shares() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let (digest, rows) = (keeper.digest(), keeper.set());
     let fees = RegistryEvent::FeeRecipientAddressUpdated { owner: owner(1), recipient: owner(9) };
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50), operator_added(5), fees])).unwrap();
@@ -348,7 +348,7 @@ fn going_back_restores_every_row_and_the_shares() {
     assert_eq!(keeper.known_blocks().first(), Some(&at(2)));
     drop(keeper);
 
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!((keeper.cursor(), keeper.digest()), (Some(at(2)), digest));
     // The other branch.
     keeper.apply(&events(3, vec![registration(owner(1), 1, &FOUR, 52)])).unwrap();
@@ -357,7 +357,7 @@ fn going_back_restores_every_row_and_the_shares() {
 
 #[test]
 fn only_recent_blocks_can_be_gone_back_to() {
-    let (folder, _spy, mut keeper) = fresh();
+    let (dir, _spy, mut keeper) = fresh();
     for number in 1..=5 {
         keeper.apply(&events(number, vec![operator_added(number)])).unwrap();
     }
@@ -365,15 +365,15 @@ fn only_recent_blocks_can_be_gone_back_to() {
     let known: Vec<u64> = keeper.known_blocks().iter().map(|block| block.number).collect();
     assert_eq!(known, [UNDO_BLOCKS + 3, 5, 4]);
     drop(keeper);
-    let keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let keeper = Keeper::open(&setup(dir.path(), 1, &Spy::new())).unwrap();
     assert_eq!(keeper.known_blocks().len(), 3);
 }
 
 #[test]
 fn skipped_events_of_one_range_are_bounded_on_disk() {
-    let (folder, _spy, mut keeper) = fresh();
+    let (dir, _spy, mut keeper) = fresh();
     keeper.apply(&block(1, vec![None; SKIPPED_KEPT + 3])).unwrap();
     drop(keeper);
-    let kept = crate::storage::db::load_skipped(&store::RegistryDb::open(folder.path()).unwrap()).unwrap();
+    let kept = crate::storage::db::load_skipped(&store::RegistryDb::open(dir.path()).unwrap()).unwrap();
     assert_eq!((kept.len(), kept[0].index), (SKIPPED_KEPT, 3));
 }

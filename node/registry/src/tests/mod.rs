@@ -218,8 +218,8 @@ fn rules() -> Arc<NetworkRules> {
 }
 
 /// As if an older version had written the last blocks: it does not know of the proof, and leaves it behind.
-fn forget_the_proof(folder: &std::path::Path) {
-    let db = store::RegistryDb::open(folder).unwrap();
+fn forget_the_proof(dir: &std::path::Path) {
+    let db = store::RegistryDb::open(dir).unwrap();
     let mut batch = store::Batch::new();
     batch.remove(store::RegistryTable::Cursor, b"proven");
     db.commit(batch).unwrap();

@@ -32,7 +32,7 @@ fn block_at(number: u64, timestamp: u64, all: Vec<RegistryEvent>) -> Range {
 
 #[test]
 fn a_share_is_armed_with_the_time_of_the_block_that_gave_it() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     assert_eq!(spy.since(), [Some(BLOCK_TIME)]);
     // Two moves in one range: the later one counts.
     let mut range =
@@ -49,13 +49,13 @@ fn a_share_is_armed_with_the_time_of_the_block_that_gave_it() {
     keeper.roll_back(at(5)).unwrap();
     assert_eq!(spy.since(), [None]);
     drop(keeper);
-    Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(spy.since(), [None, None]);
 }
 
 #[test]
 fn a_share_that_could_not_be_let_go_is_tried_again_with_any_block() {
-    let (_folder, spy, mut keeper) = one_validator();
+    let (_dir, spy, mut keeper) = one_validator();
     spy.asked();
     // The owner's removal needs the vault as well, for exits; a liquidation does not.
     spy.fail(true);
@@ -71,7 +71,7 @@ fn a_share_that_could_not_be_let_go_is_tried_again_with_any_block() {
 
 #[test]
 fn what_was_armed_for_blocks_that_are_not_applied_is_let_go() {
-    let (_folder, spy, mut keeper) = one_validator();
+    let (_dir, spy, mut keeper) = one_validator();
     spy.asked();
     keeper.break_disk();
     let failed = keeper.apply(&events(3, vec![registration(owner(1), 1, &FOUR, 51)]));
@@ -80,11 +80,12 @@ fn what_was_armed_for_blocks_that_are_not_applied_is_let_go() {
     assert_eq!(spy.asked(), [Asked::Arm(came.clone(), Arming::Anew), Asked::Disarm(came)]);
 }
 
-/// A new split of the key: the old share is let go after the new one is armed, which the wait of the new one makes harmless.
+/// A new split of the key: the old share is let go after the new one is armed, which the wait of the new one
+/// makes harmless.
 #[test]
 fn of_two_shares_of_a_validator_the_old_one_is_let_go_last() {
-    let (_folder, spy, mut keeper) = one_validator();
-    keeper.arrive().unwrap();
+    let (_dir, spy, mut keeper) = one_validator();
+    keeper.finish_sync().unwrap();
     spy.asked();
     spy.since();
     let (registered, new) = split_anew(1);
@@ -96,8 +97,8 @@ fn of_two_shares_of_a_validator_the_old_one_is_let_go_last() {
 
 #[test]
 fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
-    let (_folder, spy, mut keeper) = one_validator();
-    keeper.arrive().unwrap();
+    let (_dir, spy, mut keeper) = one_validator();
+    keeper.finish_sync().unwrap();
     spy.asked();
     let void = Asked::RemoveExits(vec![key(50)]);
     // Asked for, and void in the same block.
@@ -119,10 +120,11 @@ fn an_exit_ends_with_the_registration_it_was_asked_for_under() {
     assert_eq!(keeper.cursor(), Some(at(5)));
 }
 
-/// A chain that is read for the first time, beside a history that is not new, tells of removals that happened before the exit was asked for.
+/// A chain that is read for the first time, beside a history that is not new, tells of removals that happened
+/// before the exit was asked for.
 #[test]
 fn removals_of_long_ago_cancel_no_exit() {
-    let (_folder, spy, mut keeper) = one_validator();
+    let (_dir, spy, mut keeper) = one_validator();
     spy.asked();
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     assert_eq!(spy.asked(), [Asked::Disarm(ours())]);
@@ -131,20 +133,21 @@ fn removals_of_long_ago_cancel_no_exit() {
 /// The commit of a removal failed and is on disk all the same.
 #[test]
 fn a_share_that_the_reopened_registry_does_not_know_is_let_go() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     keeper.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     drop(keeper);
     spy.asked();
-    let keeper = Keeper::reopen(&setup(folder.path(), 1, &spy), ours().into_iter().collect()).unwrap();
+    let keeper = Keeper::reopen(&setup(dir.path(), 1, &spy), ours().into_iter().collect()).unwrap();
     assert_eq!(spy.asked(), [Asked::Disarm(ours())]);
     assert!(keeper.close().is_empty());
 }
 
-/// Anybody can read the shares of a validator on the chain, and register one of his own with them: all of them, or two and others that he computed around
-/// them. A vote does not name its validator, so what is signed for his is signed for the real one too.
+/// Anybody can read the shares of a validator on the chain, and register one of his own with them: all of
+/// them, or two and others that he computed around them. A vote does not name its validator, so what is
+/// signed for his is signed for the real one too.
 #[test]
 fn the_share_of_another_validator_is_not_armed() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let real = registration(owner(1), 0, &FOUR, 50);
     spy.asked();
     let armed = |keeper: &Keeper| keeper.set().own_active().map(|(row, _)| row.key).collect::<Vec<_>>();
@@ -152,7 +155,8 @@ fn the_share_of_another_validator_is_not_armed() {
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![key(50)]), "beside its validator");
     assert_eq!(keeper.set().validators().len(), 2, "other nodes know both");
 
-    // Its validator moves to other operators, with a new split of its key. The old one stays readable for ever.
+    // Its validator moves to other operators, with a new split of its key. The old one stays readable for
+    // ever.
     keeper.apply(&events(4, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     spy.asked();
     keeper.apply(&events(5, vec![with_copied_shares(owner(2), 1, 52, &real)])).unwrap();
@@ -160,7 +164,7 @@ fn the_share_of_another_validator_is_not_armed() {
     keeper.apply(&events(6, again)).unwrap();
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![]), "after it left");
     drop(keeper);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![]), "after a restart");
     keeper.apply(&events(7, vec![registration(owner(1), 1, &FOUR, 50)])).unwrap();
     assert_eq!(armed(&keeper), [key(50)], "it comes back");
@@ -169,7 +173,7 @@ fn the_share_of_another_validator_is_not_armed() {
 /// A node that reads the history in one range has never armed the share of a validator that left long ago.
 #[test]
 fn a_share_that_came_and_went_in_one_range_is_remembered() {
-    let (_folder, spy, mut keeper) = with_operators(4);
+    let (_dir, spy, mut keeper) = with_operators(4);
     let real = registration(owner(1), 0, &FOUR, 50);
     let copy = with_copied_shares(owner(2), 0, 40, &real);
     keeper.apply(&events(2, vec![real, removal(owner(1), &FOUR, 50), copy])).unwrap();

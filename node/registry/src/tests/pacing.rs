@@ -20,14 +20,8 @@ type Setting = watch::Sender<Option<u32>>;
 /// No test waits for it.
 const QUICK: Option<u32> = Some(1_000_000);
 
-fn start(
-    folder: &std::path::Path,
-    urls: Vec<Url>,
-    history: &[Url],
-    setting: &Setting,
-    is_busy: IsBusy,
-) -> Node {
-    Node::start_as(folder, urls, Timing { proven_first: 20, ..timing() }, |follower| {
+fn start(dir: &std::path::Path, urls: Vec<Url>, history: &[Url], setting: &Setting, is_busy: IsBusy) -> Node {
+    Node::start_as(dir, urls, Timing { proven_first: 20, ..timing() }, |follower| {
         follower.with_history_urls(history).with_audit_pace(setting.subscribe(), is_busy)
     })
 }
@@ -49,14 +43,14 @@ async fn audit(node: &Node, state: AuditState) -> Audit {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_proof_that_is_off_reads_nothing_until_it_is_turned_on() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     let setting = Setting::new(Some(0));
-    let node = start(folder.path(), vec![server.http()], &[], &setting, never());
+    let node = start(dir.path(), vec![server.http()], &[], &setting, never());
     assert_eq!(audit(&node, AuditState::Off).await.left, None);
     backend.change(|chain| chain.mine(&[]));
     node.at_head(&backend).await;
     assert_eq!(node.registry.completeness().borrow().proven, None);
-    assert!(!folder.path().join("registry.check").exists());
+    assert!(!dir.path().join("registry.check").exists());
     setting.send_replace(QUICK);
     node.proven().await;
     assert_eq!(node.registry.completeness().borrow().audit, None);
@@ -65,14 +59,14 @@ async fn a_proof_that_is_off_reads_nothing_until_it_is_turned_on() {
 #[tokio::test(flavor = "multi_thread")]
 async fn on_a_hosted_client_the_cost_is_told_and_the_proof_waits_to_be_asked() {
     for is_for_history in [false, true] {
-        let ((own, server, folder), (_, provider, _)) = (served(chain()).await, served(chain()).await);
+        let ((own, server, dir), (_, provider, _)) = (served(chain()).await, served(chain()).await);
         (own.script().keeps, own.script().receipts) = (Some(100), true);
         let (urls, history) = match is_for_history {
             true => (vec![server.http()], vec![hosted(&provider)]),
             false => (vec![hosted(&provider)], Vec::new()),
         };
         let setting = Setting::new(None);
-        let node = start(folder.path(), urls.clone(), &history, &setting, never());
+        let node = start(dir.path(), urls.clone(), &history, &setting, never());
         let forecast = Audit::forecast(&urls, &history, None, &rules()).await.unwrap();
         let mut known = node.registry.completeness();
         drop(known.wait_for(|known| known.audit.is_some_and(|audit| audit.left.is_some())).await);
@@ -86,9 +80,9 @@ async fn on_a_hosted_client_the_cost_is_told_and_the_proof_waits_to_be_asked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hosted_client_is_left_alone_while_an_own_one_has_the_blocks() {
-    let ((_, server, folder), (provider, spare, _)) = (served(chain()).await, served(chain()).await);
+    let ((_, server, dir), (provider, spare, _)) = (served(chain()).await, served(chain()).await);
     let setting = Setting::new(Some(0));
-    let node = start(folder.path(), vec![hosted(&spare), server.http()], &[], &setting, never());
+    let node = start(dir.path(), vec![hosted(&spare), server.http()], &[], &setting, never());
     audit(&node, AuditState::Off).await;
     node.at_head(&provider).await;
     let before = provider.log_calls.load(SeqCst);
@@ -100,7 +94,7 @@ async fn a_hosted_client_is_left_alone_while_an_own_one_has_the_blocks() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_asked_near_a_proposal_and_a_change_of_pace_loses_nothing() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     (backend.script().omitted, backend.script().receipts) = (Some(LOST), true);
     let (looks, is_near) = (Arc::new(AtomicU32::new(0)), Arc::new(AtomicBool::new(true)));
     let (counted, seen) = (Arc::clone(&looks), Arc::clone(&is_near));
@@ -109,7 +103,7 @@ async fn nothing_is_asked_near_a_proposal_and_a_change_of_pace_loses_nothing() {
         seen.load(SeqCst)
     });
     let setting = Setting::new(QUICK);
-    let node = start(folder.path(), vec![server.http()], &[], &setting, is_busy);
+    let node = start(dir.path(), vec![server.http()], &[], &setting, is_busy);
     while looks.load(SeqCst) < 4 {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
@@ -125,12 +119,12 @@ async fn nothing_is_asked_near_a_proposal_and_a_change_of_pace_loses_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_proof_goes_on_when_the_block_at_which_the_views_were_asked_is_pruned() {
     for pruning in [Pruning::Geth, Pruning::Headless] {
-        let ((own, server, folder), (_, history, _)) = (served(chain()).await, served(chain()).await);
+        let ((own, server, dir), (_, history, _)) = (served(chain()).await, served(chain()).await);
         (own.script().keeps, own.script().pruning, own.script().receipts) = (Some(100), pruning, true);
         let setting = Setting::new(Some(0));
-        let node = start(folder.path(), vec![server.http()], &[history.http()], &setting, never());
+        let node = start(dir.path(), vec![server.http()], &[history.http()], &setting, never());
         audit(&node, AuditState::Off).await;
-        let (check, hash) = (folder.path().join("registry.check"), own.chain().hash(120));
+        let (check, hash) = (dir.path().join("registry.check"), own.chain().hash(120));
         let confirmed =
             format!(r#"{{"block":120,"block_hash":"{hash}","narrow_until":40,"events":[[1,4],[2,1]]}}"#);
         std::fs::create_dir(&check).unwrap();
@@ -145,9 +139,9 @@ async fn a_proof_goes_on_when_the_block_at_which_the_views_were_asked_is_pruned(
 async fn after_a_deep_reorg_the_history_is_read_though_the_proof_is_off() {
     let mut long = chain();
     long.mine_empty(100);
-    let (backend, server, folder) = served(long).await;
+    let (backend, server, dir) = served(long).await;
     let setting = Setting::new(Some(0));
-    let node = start(folder.path(), vec![hosted(&server)], &[], &setting, Arc::new(|| true));
+    let node = start(dir.path(), vec![hosted(&server)], &[], &setting, Arc::new(|| true));
     audit(&node, AuditState::Off).await;
     backend.change(|chain| {
         chain.fork(chain.head() - 10);
@@ -172,16 +166,16 @@ async fn a_skipped_registration_of_ours_is_doubted_until_the_proof_ends() {
         chain.mine(&[registration(owner(1), 0, &FOUR, 50)]);
         chain.mine(&[registration(owner(1), nonce, &ids, 51)]);
         chain.mine_empty(200);
-        let (backend, server, folder) = served(chain).await;
+        let (backend, server, dir) = served(chain).await;
         (backend.script().omitted, backend.script().receipts) = (omitted, true);
         let setting = Setting::new(Some(0));
         for _start in 0..2 {
-            let node = start(folder.path(), vec![server.http()], &[], &setting, never());
+            let node = start(dir.path(), vec![server.http()], &[], &setting, never());
             audit(&node, AuditState::Off).await;
             assert_eq!(node.registry.completeness().borrow().doubts_registration, is_doubted);
             node.kill().await;
         }
-        let node = start(folder.path(), vec![server.http()], &[], &Setting::new(QUICK), never());
+        let node = start(dir.path(), vec![server.http()], &[], &Setting::new(QUICK), never());
         node.proven().await;
         test_support::until("the doubt ends", async || {
             let known = *node.registry.completeness().borrow();
@@ -195,14 +189,14 @@ async fn a_skipped_registration_of_ours_is_doubted_until_the_proof_ends() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hole_that_was_found_is_told_after_a_restart() {
-    let (_backend, server, folder) = served(chain()).await;
+    let (_backend, server, dir) = served(chain()).await;
     let setting = Setting::new(None);
     for lacks_logs in [false, true] {
-        let node = start(folder.path(), vec![hosted(&server)], &[], &setting, never());
+        let node = start(dir.path(), vec![hosted(&server)], &[], &setting, never());
         audit(&node, AuditState::Unasked).await;
         assert_eq!(node.registry.completeness().borrow().lacks_logs, lacks_logs);
         node.kill().await;
-        let check = folder.path().join("registry.check");
+        let check = dir.path().join("registry.check");
         std::fs::create_dir_all(&check).unwrap();
         std::fs::write(check.join("plan.json"), r#"{"confirmed":null,"has_hole":true}"#).unwrap();
     }

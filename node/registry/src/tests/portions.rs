@@ -50,17 +50,18 @@ async fn a_long_stretch_without_events_is_one_reading_of_the_index() {
     assert_eq!(found.end.block(), head.block());
 }
 
-/// The hole gives the third registration another nonce in the first reading: that verdict is of no use to the second.
+/// The hole gives the third registration another nonce in the first reading: that verdict is of no use to the
+/// second.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_second_reading_verifies_only_what_the_first_has_not() {
     for (omitted, expected) in [(None, 3), (Some(LOST), 4)] {
         let mut chain = chain();
         chain.mine(&[registration(owner(1), 2, &FOUR, 52)]);
-        let (backend, server, folder) = served(chain).await;
+        let (backend, server, dir) = served(chain).await;
         backend.script().omitted = omitted;
         let mut verdicts = None;
         let timing = Timing { proven_first: 20, ..timing() };
-        let node = Node::start_as(folder.path(), vec![server.http()], timing, |follower| {
+        let node = Node::start_as(dir.path(), vec![server.http()], timing, |follower| {
             verdicts = Some(follower.verdicts());
             follower
         });

@@ -25,9 +25,9 @@ fn cases() -> impl Iterator<Item = (Pruning, u64)> {
     Pruning::ALL.into_iter().flat_map(|pruning| [(pruning, u64::MAX), (pruning, 20)])
 }
 
-fn start(folder: &std::path::Path, urls: Vec<Url>, history: &[Url], proven_first: u64) -> Node {
+fn start(dir: &std::path::Path, urls: Vec<Url>, history: &[Url], proven_first: u64) -> Node {
     let timing = Timing { proven_first, ..timing() };
-    Node::start_as(folder, urls, timing, |follower| follower.with_history_urls(history))
+    Node::start_as(dir, urls, timing, |follower| follower.with_history_urls(history))
 }
 
 async fn refuses_its_client(node: &Node) {
@@ -37,10 +37,10 @@ async fn refuses_its_client(node: &Node) {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_manner_of_pruning_is_believed_at_a_first_start() {
     for ((pruning, proven_first), bare_headers) in cases().flat_map(|case| [(case, false), (case, true)]) {
-        let (backend, server, folder) = served(chain()).await;
+        let (backend, server, dir) = served(chain()).await;
         prune(&backend, pruning);
         backend.script().bare_headers = bare_headers;
-        let node = start(folder.path(), vec![server.http()], &[], proven_first);
+        let node = start(dir.path(), vec![server.http()], &[], proven_first);
         refuses_its_client(&node).await;
         let proven = node.registry.completeness().borrow().proven;
         assert_eq!((node.registry.status().block, proven), (None, None), "{pruning:?}");
@@ -51,16 +51,16 @@ async fn no_manner_of_pruning_is_believed_at_a_first_start() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_without_the_method_for_receipts_is_found_to_be_pruned_too() {
     for proven_first in [u64::MAX, 20] {
-        let (backend, server, folder) = served(chain()).await;
+        let (backend, server, dir) = served(chain()).await;
         backend.script().keeps = Some(KEPT);
-        refuses_its_client(&start(folder.path(), vec![server.http()], &[], proven_first)).await;
+        refuses_its_client(&start(dir.path(), vec![server.http()], &[], proven_first)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn after_a_long_pause_the_gap_is_noticed_and_a_history_client_fills_it() {
     for pruning in Pruning::ALL {
-        let (backend, server, folder, node) = followed(chain()).await;
+        let (backend, server, dir, node) = followed(chain()).await;
         let before = node.registry.status().block;
         node.kill().await;
         let (whole, history, _) = served(chain()).await;
@@ -69,11 +69,11 @@ async fn after_a_long_pause_the_gap_is_noticed_and_a_history_client_fills_it() {
             backend.change(|chain| chain.mine_empty(2 * KEPT));
         }
         prune(&backend, pruning);
-        let node = start(folder.path(), vec![server.http()], &[], u64::MAX);
+        let node = start(dir.path(), vec![server.http()], &[], u64::MAX);
         refuses_its_client(&node).await;
         assert_eq!(node.registry.status().block, before, "{pruning:?}");
         node.kill().await;
-        let node = start(folder.path(), vec![server.http()], &[history.http()], u64::MAX);
+        let node = start(dir.path(), vec![server.http()], &[history.http()], u64::MAX);
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 1, "{pruning:?}");
         node.kill().await;
@@ -84,11 +84,11 @@ async fn after_a_long_pause_the_gap_is_noticed_and_a_history_client_fills_it() {
 async fn a_history_client_is_asked_for_old_blocks_only_and_checked_as_any() {
     let digest = followed(chain()).await.3.registry.status().digest;
     for (pruning, proven_first) in cases() {
-        let (backend, server, folder) = served(chain()).await;
+        let (backend, server, dir) = served(chain()).await;
         prune(&backend, pruning);
         let (whole, history, _) = served(chain()).await;
         whole.script().omitted = Some(LOST);
-        let node = start(folder.path(), vec![server.http()], &[history.http()], proven_first);
+        let node = start(dir.path(), vec![server.http()], &[history.http()], proven_first);
         node.proven().await;
         node.until(|status| status.digest == digest).await;
         assert_eq!(node.registry.completeness().borrow().holes, 1, "{pruning:?}");
@@ -100,10 +100,10 @@ async fn a_history_client_is_asked_for_old_blocks_only_and_checked_as_any() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_history_client_is_left_alone_while_an_ordinary_one_has_the_blocks() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     prune(&backend, Pruning::Geth);
     let ((_, spare, _), (whole, history, _)) = (served(chain()).await, served(chain()).await);
-    let node = start(folder.path(), vec![server.http(), spare.http()], &[history.http()], u64::MAX);
+    let node = start(dir.path(), vec![server.http(), spare.http()], &[history.http()], u64::MAX);
     node.at_head(&backend).await;
     assert_eq!((node.registry.set().own_active().count(), whole.highest_asked.load(SeqCst)), (2, 0));
 }
@@ -124,11 +124,11 @@ async fn a_history_client_that_fails_is_named_without_its_secrets() {
     for ((mut url, words), proven_first) in
         cases.into_iter().flat_map(|case| [(case.clone(), u64::MAX), (case, 20)])
     {
-        let (backend, server, folder) = served(chain()).await;
+        let (backend, server, dir) = served(chain()).await;
         prune(&backend, Pruning::Besu);
         url.set_username("user").and(url.set_password(Some("secret"))).unwrap();
         url.set_query(Some("key=secret"));
-        let node = start(folder.path(), vec![server.http()], &[url.clone()], proven_first);
+        let node = start(dir.path(), vec![server.http()], &[url.clone()], proven_first);
         let status = node.until(|status| matches!(status.problem, Some(Problem::Unreachable { .. }))).await;
         let problem = status.problem.unwrap().to_string();
         assert!(
@@ -148,10 +148,10 @@ async fn an_index_that_is_asked_twice_proves_nothing() {
         chain.mine_among(&[removal(owner(1), &FOUR, 51)], 200);
         let lost = chain.head();
         chain.mine_empty(10);
-        let (backend, server, folder) = served(chain).await;
+        let (backend, server, dir) = served(chain).await;
         (backend.script().omitted, backend.script().index_alone) = (Some(lost), true);
         backend.script().receipts = receipts;
-        let node = start(folder.path(), vec![server.http()], &[], u64::MAX);
+        let node = start(dir.path(), vec![server.http()], &[], u64::MAX);
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 1, "with receipts: {receipts}");
     }
@@ -159,9 +159,9 @@ async fn an_index_that_is_asked_twice_proves_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_first_start_does_not_go_by_an_index_that_was_dropped() {
-    let (backend, server, folder) = served(chain()).await;
+    let (backend, server, dir) = served(chain()).await;
     (backend.script().holes, backend.script().receipts) = (1, true);
-    let node = start(folder.path(), vec![server.http()], &[], 20);
+    let node = start(dir.path(), vec![server.http()], &[], 20);
     node.proven().await;
     assert_eq!(
         (node.registry.set().own_active().count(), node.registry.completeness().borrow().repaired),

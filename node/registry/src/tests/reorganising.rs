@@ -12,18 +12,18 @@ use crate::follower::status::Problem;
 
 /// The digest of a node that only ever saw the present branch.
 async fn digest_of_this_branch(backend: &Arc<Backend>, server: &Running) -> Option<types::Root> {
-    let folder = tempfile::tempdir().unwrap();
-    Node::start(folder.path(), 3, vec![server.http()], &Spy::new()).at_head(backend).await.digest
+    let dir = tempfile::tempdir().unwrap();
+    Node::start(dir.path(), 3, vec![server.http()], &Spy::new()).at_head(backend).await.digest
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reorganised_registration_is_taken_back() {
     for websocket in [false, true] {
-        let (backend, server, folder) = served(short_chain(10)).await;
+        let (backend, server, dir) = served(short_chain(10)).await;
         backend.change(|chain| chain.mine(&[registration(owner(1), 1, &FOUR, 51)]));
         backend.change(|chain| chain.mine(&[liquidation(owner(1), &FOUR)]));
         let url = if websocket { server.ws() } else { server.http() };
-        let node = Node::start(folder.path(), 1, vec![url], &Spy::new());
+        let node = Node::start(dir.path(), 1, vec![url], &Spy::new());
         node.at_head(&backend).await;
         assert_eq!(node.registry.set().own_active().count(), 0);
 
@@ -43,9 +43,9 @@ async fn a_reorganised_registration_is_taken_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_branch_of_the_same_length_is_noticed() {
-    let (backend, server, folder) = served(short_chain(10)).await;
+    let (backend, server, dir) = served(short_chain(10)).await;
     backend.change(|chain| chain.mine(&[registration(owner(1), 1, &FOUR, 51)]));
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     backend.change(|chain| {
         chain.fork(1);
@@ -56,13 +56,14 @@ async fn a_branch_of_the_same_length_is_noticed() {
     assert!(node.registry.set().validator(&key(52)).is_some());
 }
 
-/// A branch wins by its votes, and may have fewer blocks. To wait until it has as many would take as long as the other one lasted.
+/// A branch wins by its votes, and may have fewer blocks. To wait until it has as many would take as long as
+/// the other one lasted.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_shorter_branch_is_followed_at_once() {
     for (is_away, depth) in [(false, 3), (true, 3), (false, 390), (true, 390)] {
-        let (backend, server, folder) = served(short_chain(10)).await;
+        let (backend, server, dir) = served(short_chain(10)).await;
         backend.change(|chain| chain.mine_empty(400));
-        let start = || Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+        let start = || Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
         let node = start();
         node.at_head(&backend).await;
         for _ in 0..3 {
@@ -88,9 +89,9 @@ async fn a_shorter_branch_is_followed_at_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reorganisation_while_the_node_was_away_is_noticed_at_its_return() {
-    let (backend, server, folder) = served(short_chain(10)).await;
+    let (backend, server, dir) = served(short_chain(10)).await;
     backend.change(|chain| chain.mine(&[removal(owner(1), &FOUR, 50)]));
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     node.at_head(&backend).await;
     node.kill().await;
     backend.change(|chain| {
@@ -98,7 +99,7 @@ async fn a_reorganisation_while_the_node_was_away_is_noticed_at_its_return() {
         chain.mine_empty(400);
     });
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     let status = node.at_head(&backend).await;
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Anew)]);
     assert_eq!(status.digest, digest_of_this_branch(&backend, &server).await);
@@ -106,7 +107,7 @@ async fn a_reorganisation_while_the_node_was_away_is_noticed_at_its_return() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_chain_without_any_known_block_is_read_from_the_start() {
-    let (backend, server, _folder, node) = followed(short_chain(10)).await;
+    let (backend, server, _dir, node) = followed(short_chain(10)).await;
     backend.change(|chain| {
         chain.fork(chain.head() + 1);
         chain.mine_empty(2);
@@ -123,9 +124,9 @@ async fn a_chain_without_any_known_block_is_read_from_the_start() {
 /// The registrations are in both branches, so nothing changes for our validator but the blocks.
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_go_on_while_another_branch_is_read_from_the_start() {
-    let (backend, server, folder) = served(short_chain(10)).await;
+    let (backend, server, dir) = served(short_chain(10)).await;
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![server.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![server.http()], &spy);
     node.at_head(&backend).await;
     spy.asked();
     backend.change(|chain| {
@@ -155,9 +156,9 @@ async fn duties_go_on_while_another_branch_is_read_from_the_start() {
 async fn a_client_that_knows_none_of_our_blocks_is_left_for_one_that_does() {
     let (strange, sound) = (Backend::new(short_chain(10)), Backend::new(short_chain(10)));
     let (first, second) = (Running::start(&strange).await, Running::start(&sound).await);
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let spy = Spy::new();
-    let node = Node::start(folder.path(), 1, vec![first.http(), second.http()], &spy);
+    let node = Node::start(dir.path(), 1, vec![first.http(), second.http()], &spy);
     assert_eq!(node.at_head(&strange).await.endpoint, Some(format!("http://{}", first.address)));
     spy.asked();
     strange.change(|chain| {
@@ -199,9 +200,9 @@ impl crate::CheckpointSource for Empty {
 async fn a_checkpoint_is_asked_for_only_while_our_blocks_are_lost() {
     let (strange, sound) = (Backend::new(short_chain(200)), Backend::new(short_chain(200)));
     let (first, second) = (Running::start(&strange).await, Running::start(&sound).await);
-    let (folder, source) = (tempfile::tempdir().unwrap(), Arc::new(Empty::default()));
+    let (dir, source) = (tempfile::tempdir().unwrap(), Arc::new(Empty::default()));
     let timing = crate::Timing { stale_after: Duration::from_secs(3), ..timing() };
-    let node = Node::start_as(folder.path(), vec![first.http(), second.http()], timing, |follower| {
+    let node = Node::start_as(dir.path(), vec![first.http(), second.http()], timing, |follower| {
         follower.with_checkpoints(Arc::<Empty>::clone(&source), crate::UnprovenShares::Hold)
     });
     node.at_head(&strange).await;

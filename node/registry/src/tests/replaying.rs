@@ -7,12 +7,13 @@ use execution::BlockRef;
 
 use super::*;
 use crate::state::State;
-use crate::state::apply::{Judge, Outcome, apply};
+use crate::state::apply::{EventContext, Outcome, apply};
 use crate::state::set::ValidatorSet;
 
 const HISTORY: u32 = 50_000;
 
-/// Validator `number` of an owner of its own, so that there are as many clusters; no signature or share in it is real.
+/// Validator `number` of an owner of its own, so that there are as many clusters; no signature or share in it
+/// is real.
 fn synthetic(number: u32) -> (Address, PublicKeyBytes) {
     let (mut owner, mut key) = ([0; 20], [0xab; 48]);
     owner[..4].copy_from_slice(&number.to_be_bytes());
@@ -39,10 +40,11 @@ fn removed(number: u32) -> RegistryEvent {
 }
 
 fn tell(state: &mut State, event: &RegistryEvent) {
-    let judge = Judge { own_text: None, decryptor: &Opener(OperatorId(99)), owner_nonce: &|_, _, _, _| true };
+    let judge =
+        EventContext { own_text: None, decryptor: &Opener(OperatorId(99)), owner_nonce: &|_, _, _, _| true };
     let applied = apply(state, event, &judge);
     assert_eq!(applied.outcome, Outcome::Applied);
-    applied.changes.iter().for_each(|change| state.absorb(change));
+    applied.changes.iter().for_each(|change| state.apply_change(change));
 }
 
 fn with_operators() -> State {
@@ -51,7 +53,8 @@ fn with_operators() -> State {
     state
 }
 
-/// Prints what it takes (`--nocapture`); a step per event that grows with the number of clusters makes it take minutes.
+/// Prints what it takes (`--nocapture`); a step per event that grows with the number of clusters makes it
+/// take minutes.
 #[test]
 fn a_long_history_is_replayed_and_taken_back() {
     let mut state = with_operators();

@@ -26,35 +26,35 @@ fn file(snapshot: &Snapshot) -> Vec<u8> {
     bytes
 }
 
-fn of_folder(folder: &Path) -> Snapshot {
-    Snapshot::of_data_folder(folder, None).unwrap()
+fn of_dir(dir: &Path) -> Snapshot {
+    Snapshot::of_data_folder(dir, None).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_running_node_is_read_at_any_of_its_last_blocks() {
-    let (backend, server, folder) = served(chain()).await;
-    let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+    let (backend, server, dir) = served(chain()).await;
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
     let status = node.at_head(&backend).await;
-    let before = of_folder(folder.path());
+    let before = of_dir(dir.path());
     assert_eq!((Some(before.digest()), before.block), (status.digest, status.block.unwrap().number));
     assert_eq!((before.operators(), before.validators(), before.owners()), (5, 2, 2));
 
     backend.change(|chain| chain.mine(&[removal(owner(1), &FOUR, 50), operator_added(6)]));
     let status = node.at_head(&backend).await;
-    assert_eq!(Some(of_folder(folder.path()).digest()), status.digest);
-    let again = Snapshot::of_data_folder(folder.path(), Some(before.block)).unwrap();
+    assert_eq!(Some(of_dir(dir.path()).digest()), status.digest);
+    let again = Snapshot::of_data_folder(dir.path(), Some(before.block)).unwrap();
     assert_eq!(again.digest(), before.digest());
     for out_of_reach in [1, before.block + 9] {
-        let refused = Snapshot::of_data_folder(folder.path(), Some(out_of_reach));
+        let refused = Snapshot::of_data_folder(dir.path(), Some(out_of_reach));
         assert!(matches!(refused, Err(SnapshotError::Block { .. })), "{out_of_reach}");
     }
 }
 
 #[test]
 fn a_file_gives_the_same_state_and_a_damaged_one_none() {
-    let folder = tempfile::tempdir().unwrap();
-    drop(with_one_validator(folder.path(), &Spy::new()));
-    let snapshot = of_folder(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    drop(with_one_validator(dir.path(), &Spy::new()));
+    let snapshot = of_dir(dir.path());
     let bytes = file(&snapshot);
     let read = Snapshot::read(&mut bytes.as_slice()).unwrap();
     assert_eq!((read.digest(), read.block_hash), (snapshot.digest(), snapshot.block_hash));
@@ -71,9 +71,9 @@ fn a_file_gives_the_same_state_and_a_damaged_one_none() {
 /// Whoever changes rows can mend the checksum, but not the digest that others have.
 #[test]
 fn rows_that_were_changed_do_not_fit_the_digest() {
-    let folder = tempfile::tempdir().unwrap();
-    drop(with_one_validator(folder.path(), &Spy::new()));
-    let mut bytes = file(&of_folder(folder.path()));
+    let dir = tempfile::tempdir().unwrap();
+    drop(with_one_validator(dir.path(), &Spy::new()));
+    let mut bytes = file(&of_dir(dir.path()));
     let text = operator_text(3).into_bytes();
     let at = bytes.windows(text.len()).position(|part| part == text).unwrap();
     bytes[at] ^= 1;
@@ -94,10 +94,10 @@ async fn another_client_tells_what_a_node_knows_otherwise() {
         chain.mine_empty(400);
     });
     let (first, second) = (Running::start(&ours).await, Running::start(&theirs).await);
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(folder.path(), 1, vec![first.http()], &Spy::new());
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 1, vec![first.http()], &Spy::new());
     let status = node.at_head(&ours).await;
-    let known = of_folder(folder.path());
+    let known = of_dir(dir.path());
     let read = async |server: &Running, block| {
         let mut last = 0;
         let read = Snapshot::of_clients(&[server.http()], &rules(), block, |block| last = block).await;

@@ -10,7 +10,7 @@ use crate::state::faults::ShareFault;
 /// Shares of our operator that do not open, are the key of another share, or belong to another validator.
 #[test]
 fn an_unusable_share_says_which_check_failed_also_after_a_restart_and_a_reorganisation() {
-    let (folder, spy, mut keeper) = one_validator();
+    let (dir, spy, mut keeper) = one_validator();
     let damaged = with_bad_ciphertext(registration(owner(1), 1, &FOUR, 51), 0);
     let swapped = with_shares(registration(owner(1), 2, &FOUR, 52), |shares| {
         shares[96 + 4 * 48..][..32].copy_from_slice(&share_bytes(53, 1));
@@ -23,7 +23,7 @@ fn an_unusable_share_says_which_check_failed_also_after_a_restart_and_a_reorgani
     assert_eq!(faults(&keeper), expected);
 
     drop(keeper);
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!(faults(&keeper), expected);
 
     keeper.apply(&events(4, vec![removal(owner(1), &FOUR, 51)])).unwrap();
@@ -35,7 +35,7 @@ fn an_unusable_share_says_which_check_failed_also_after_a_restart_and_a_reorgani
 #[test]
 fn an_operator_that_was_removed_is_known_as_such_also_after_a_restart() {
     let removed = RegistryEvent::OperatorRemoved { operator_id: 1 };
-    let (folder, _spy, mut keeper) = fresh();
+    let (dir, _spy, mut keeper) = fresh();
     keeper.apply(&events(1, vec![])).unwrap();
     assert!(!keeper.set().was_removed, "not registered yet");
     keeper.apply(&events(2, operators(4))).unwrap();
@@ -46,7 +46,7 @@ fn an_operator_that_was_removed_is_known_as_such_also_after_a_restart() {
     assert!(keeper.set().was_removed);
     drop(keeper);
 
-    let mut keeper = Keeper::open(&setup(folder.path(), 1, &Spy::new())).unwrap();
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &Spy::new())).unwrap();
     assert!(keeper.set().was_removed);
     keeper.roll_back(at(2)).unwrap();
     assert!(

@@ -13,7 +13,8 @@ use crate::follower::status::RegistryStatus;
 const DISTANCE: u64 = 8;
 const OTHERS: [u64; 4] = [1, 2, 3, 5];
 
-/// Validators 50 and 51 in one cluster, 52 in another of the same owner, 53 of another owner; all are applied.
+/// Validators 50 and 51 in one cluster, 52 in another of the same owner, 53 of another owner; all are
+/// applied.
 fn chain() -> Chain {
     let mut chain = Chain::new();
     chain.mine(&operators(5));
@@ -33,7 +34,7 @@ struct World {
     spy: Arc<Spy>,
     backends: Vec<Arc<Backend>>,
     servers: Vec<Running>,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 impl World {
@@ -48,10 +49,9 @@ impl World {
         for backend in &backends {
             servers.push(Running::start(backend).await);
         }
-        let (folder, spy, urls) =
-            (tempfile::tempdir().unwrap(), Spy::new(), servers.iter().map(url).collect());
-        let node = Node::start_with(folder.path(), 1, urls, &spy, rules_with(contract(), DISTANCE), timing);
-        Self { node, spy, backends, servers, _folder: folder }
+        let (dir, spy, urls) = (tempfile::tempdir().unwrap(), Spy::new(), servers.iter().map(url).collect());
+        let node = Node::start_with(dir.path(), 1, urls, &spy, rules_with(contract(), DISTANCE), timing);
+        Self { node, spy, backends, servers, _dir: dir }
     }
 
     /// The client whose chain is the right one.

@@ -53,11 +53,11 @@ async fn follow(
     proven_first: u64,
     omitted: Option<u64>,
 ) -> [(Option<Root>, Vec<(LogPlace, Root)>); 2] {
-    let (backend, server, folder) = served(chain).await;
+    let (backend, server, dir) = served(chain).await;
     (backend.script().receipts, backend.script().bare_headers) = (true, true);
     (backend.script().omitted, backend.script().index_alone) = (omitted, true);
     let node =
-        Node::start_as(folder.path(), vec![server.http()], Timing { proven_first, ..timing() }, |one| one);
+        Node::start_as(dir.path(), vec![server.http()], Timing { proven_first, ..timing() }, |one| one);
     let history = outcome(&node, &backend).await;
     let removals = [11, 12, 13].map(|validator| removal(owner(1), &FOUR, validator));
     backend.change(|chain| chain.mine_among(&removals, 2));
@@ -88,13 +88,13 @@ async fn pruning_and_missing_receipts_are_noticed_without_filters() {
     {
         let mut chain = chain(filters, 0);
         chain.mine_empty(100);
-        let (backend, server, folder) = served(chain).await;
+        let (backend, server, dir) = served(chain).await;
         (backend.script().receipts, backend.script().bare_headers) = (true, true);
         match pruning {
             Some(pruning) => (backend.script().pruning, backend.script().pruned_below) = (pruning, 30),
             None => (backend.script().cut_receipts, backend.script().omitted) = (Some(1), Some(1)),
         }
-        let node = Node::start(folder.path(), 1, vec![server.http()], &Spy::new());
+        let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
         node.until(|status| matches!(status.problem, Some(Problem::NotUsable { .. }))).await;
         assert_eq!(node.registry.status().block, None, "{filters:?}, {pruning:?}");
         node.kill().await;

@@ -1,4 +1,5 @@
-//! The background proof by the contract's views, on a chain whose bloom filters are as full as the main network's.
+//! The background proof by the contract's views, on a chain whose bloom filters are as full as the main
+//! network's.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -101,7 +102,8 @@ impl Crowded {
         (url, client)
     }
 
-    /// Three quarters of a busy block's filter are set; of one with events, just so much that its topics count.
+    /// Three quarters of a busy block's filter are set; of one with events, just so much that its topics
+    /// count.
     fn strangers(&self, block: u64) -> Strangers {
         let count = match (block < self.busy.start, self.busy.contains(&block)) {
             (true, _) => 40,
@@ -188,10 +190,10 @@ struct Proven {
 }
 
 async fn prove(history: &History, omitted: Option<u64>, has_views: bool) -> Proven {
-    let ((url, client), folder, rules) =
+    let ((url, client), dir, rules) =
         (Crowded::serve(history, omitted, has_views), tempfile::tempdir().unwrap(), history.rules());
     let config = RegistryConfig {
-        folder: folder.path().to_owned(),
+        folder: dir.path().to_owned(),
         urls: vec![url.parse().unwrap()],
         operator_key_text: "nobody".to_owned(),
         timing: Timing { poll: Duration::from_millis(200), proven_first: 66, ..Timing::of(&rules) },

@@ -1,4 +1,5 @@
-//! Checkpoints, true and false, against the contract's own answers, behind a client that has dropped old blocks.
+//! Checkpoints, true and false, against the contract's own answers, behind a client that has dropped old
+//! blocks.
 
 #[path = "checkpoints/odd.rs"]
 mod odd;
@@ -178,7 +179,8 @@ async fn what_the_chain_cannot_contradict_holds_until_the_audit() {
     assert!(node.registry.activity().borrow().as_ref().unwrap().repair.is_some());
 }
 
-/// Validator 13 was with operator 1, and has moved. A stranger registers validators with that share, and share keys that combine.
+/// Validator 13 was with operator 1, and has moved. A stranger registers validators with that share, and
+/// share keys that combine.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_share_of_a_validator_that_has_left_signs_for_no_other() {
     let world = World::new();
@@ -210,7 +212,8 @@ async fn the_share_of_a_validator_that_has_left_signs_for_no_other() {
     assert_eq!([30, 31].map(|validator| holding.fault(validator)), [Some(ShareFault::OtherValidator); 2]);
 }
 
-/// The registry of local networks answers `getBurnRate` for every cluster, and that of the public ones only for those that pay in ether.
+/// The registry of local networks answers `getBurnRate` for every cluster, and that of the public ones only
+/// for those that pay in ether.
 #[tokio::test(flavor = "multi_thread")]
 async fn clusters_that_pay_in_tokens_are_confirmed() {
     let world = World::new();
@@ -337,7 +340,7 @@ async fn a_node_that_was_away_for_too_long_catches_up() {
     let old = world.checkpoint().await;
     let node = Node::start(&world, 1, None);
     node.digest(&world).await;
-    let (folder, vault) = node.kill().await;
+    let (dir, vault) = node.kill().await;
 
     world.remove(1, 11, LOW);
     world.register(1, 11, HIGH);
@@ -348,14 +351,14 @@ async fn a_node_that_was_away_for_too_long_catches_up() {
     world.chain.send(&account(1), validator::exit(key(10).0.to_vec(), LOW.to_vec()));
     world.prune_before(&file);
 
-    let node = Node::open(&world, 1, Some((&old, Hold)), folder, vault);
+    let node = Node::open(&world, 1, Some((&old, Hold)), dir, vault);
     assert!(node.refusal().await.contains("too old"));
     assert_eq!(node.active(), [10, 11], "the old state stays");
 
     // A vault that fails in the middle leaves the old state too.
-    let (folder, vault) = node.kill().await;
+    let (dir, vault) = node.kill().await;
     vault.refusals.store(1, SeqCst);
-    let node = Node::open(&world, 1, Some((&file, Hold)), folder, vault);
+    let node = Node::open(&world, 1, Some((&file, Hold)), dir, vault);
     assert_eq!(node.digest(&world).await, world.full.digest(&world).await);
     assert_eq!(node.fetched.load(SeqCst), 2);
     assert_eq!((node.armed(), node.fault(14)), (vec![10, 20], Some(ShareFault::Unproven)));
@@ -368,19 +371,19 @@ async fn a_node_that_was_away_for_too_long_catches_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_of_an_earlier_version_reads_again_before_it_serves() {
+async fn a_directory_of_an_earlier_version_reads_again_before_it_serves() {
     let world = World::new();
     let node = Node::start(&world, 1, None);
     node.digest(&world).await;
-    let (folder, vault) = node.kill().await;
-    std::fs::remove_dir_all(folder.path().join("checkpoints")).unwrap();
+    let (dir, vault) = node.kill().await;
+    std::fs::remove_dir_all(dir.path().join("checkpoints")).unwrap();
     world.register(1, 14, LOW);
 
-    let node = Node::open(&world, 1, None, folder, vault);
+    let node = Node::open(&world, 1, None, dir, vault);
     node.digest(&world).await;
     assert!(!node.registry.checkpoints().is_whole());
-    let (folder, vault) = node.kill().await;
-    let node = Node::open_with(&world, 1, folder, vault, registry::Follower::completing_checkpoints);
+    let (dir, vault) = node.kill().await;
+    let node = Node::open_with(&world, 1, dir, vault, registry::Follower::completing_checkpoints);
     let expected = world.checkpoint().await;
     world::until(|| node.registry.checkpoints().newest() == Some(expected.head.block)).await;
     assert_eq!((node.checkpoint(), node.armed()), (expected.bytes, vec![10, 11, 14]));

@@ -1,54 +1,60 @@
-//! What must hold of clusters whose tuples the contract does not have (`node/decisions/0157`).
+//! Checks for "odd" clusters, whose tuples differ from the contract's (`node/decisions/0157`).
 //!
-//! A forger can make any cluster look odd. Its listed keys are confirmed all the same, so he can only hide further keys, or whether it is liquidated.
-//! The operators' counts tell of both: they are the sums of the clusters that are active.
+//! A forger can make any cluster look odd. Its listed keys are still confirmed, so only further keys, or a
+//! liquidation, can be hidden. The operators' validator counts reveal both: they are sums over the active
+//! clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use contracts_abi::{Cluster, Revert};
 use types::Address;
 
-use crate::keeper::book::{Book, Untrue};
+use crate::keeper::book::{ExpectedState, Mismatch};
 use crate::state::oddities::Oddities;
 
-/// The quorum of the smallest committee. A surplus at fewer operators is no hidden cluster that could sign.
+/// Quorum of the smallest committee. A surplus at fewer operators cannot hide a cluster able to sign.
 const QUORUM: usize = 3;
 
-/// A cluster whose tuple the contract does not take.
-pub(super) struct Odd<'b> {
+/// A cluster whose tuple the contract rejects.
+pub(super) struct OddCluster<'b> {
     pub owner: Address,
     pub ids: &'b [u64],
-    /// As the book has it.
+    /// The expected tuple.
     pub tuple: Cluster,
     pub objection: Revert,
-    /// The contract has confirmed that it is liquidated, with the validators that are listed. Otherwise neither is known.
+    /// The contract has confirmed that it is liquidated, with the validators that are listed. Otherwise
+    /// neither is known.
     pub is_liquidated: bool,
 }
 
-pub(super) fn name(owner: Address, ids: &[u64]) -> String {
+pub(super) fn describe_cluster(owner: Address, ids: &[u64]) -> String {
     format!("the cluster of {owner} with operators {ids:?}")
 }
 
-/// The validators of one operator.
+/// An operator's validator counts.
 #[derive(Default)]
 struct Count {
     /// By the contract.
     counted: u64,
-    /// In clusters that are active, by all that is known.
+    /// In clusters believed to be active.
     listed: u64,
-    /// In strangers' odd clusters that are said to be liquidated, and may be active.
+    /// In other operators' odd clusters listed as liquidated, which may be active.
     doubtful: u64,
 }
 
-/// The counts of the registered operators, beside what a book makes of them.
+/// Each operator's validator count in the contract, and the expected count.
 pub(super) struct Counts<'b> {
-    book: &'b Book,
-    odd: &'b [Odd<'b>],
+    book: &'b ExpectedState,
+    odd: &'b [OddCluster<'b>],
     operators: BTreeMap<u64, Count>,
 }
 
 impl<'b> Counts<'b> {
-    pub(super) fn of(book: &'b Book, odd: &'b [Odd<'b>], counted: BTreeMap<u64, u64>) -> Self {
+    pub(super) fn of(
+        book: &'b ExpectedState,
+        odd: &'b [OddCluster<'b>],
+        counted: BTreeMap<u64, u64>,
+    ) -> Self {
         let mut operators: BTreeMap<_, _> =
             counted.into_iter().map(|(id, counted)| (id, Count { counted, ..Count::default() })).collect();
         for ((owner, ids), account) in &book.clusters {
@@ -69,13 +75,14 @@ impl<'b> Counts<'b> {
         Self { book, odd, operators }
     }
 
-    /// Those of a cluster's operators that are registered.
+    /// Counts of a cluster's registered operators.
     fn of_cluster(&self, ids: &[u64]) -> Vec<(u64, &Count)> {
         ids.iter().filter_map(|id| Some((*id, self.operators.get(id)?))).collect()
     }
 
-    /// Refuses what could hide a signer, or make us one. Returns the rest that differs, with the operators that are `unconfirmed`.
-    pub(super) fn judge(&self, unconfirmed: Vec<String>) -> Result<Oddities, Untrue> {
+    /// Rejects mismatches that could hide a signer or wrongly make us one. Returns the others, plus the
+    /// `unconfirmed` operators.
+    pub(super) fn check(&self, unconfirmed: Vec<String>) -> Result<Oddities, Mismatch> {
         let surplus: Vec<_> = self
             .operators
             .iter()
@@ -84,16 +91,17 @@ impl<'b> Counts<'b> {
         let at_ours = surplus.iter().find(|(id, _)| self.book.own == Some(**id));
         if let Some((id, count)) = at_ours.or(surplus.first().filter(|_| surplus.len() >= QUORUM)) {
             let odd = self.odd.iter().find(|odd| odd.ids.contains(id));
-            return Err(refusal(odd, &miscounted(**id, count)));
+            return Err(refusal(odd, &describe_miscount(**id, count)));
         }
-        // Fewer are no sign against clusters that are confirmed, but we do not sign for one that is not unless it is counted.
+        // A shortfall is harmless for confirmed clusters, but we sign for an unconfirmed one only if the
+        // counts include it.
         for odd in self.odd.iter().filter(|odd| odd.tuple.active && self.book.is_own(odd.ids)) {
             if odd.is_liquidated {
                 return Err(refusal(Some(odd), "it is liquidated"));
             }
             let short = self.of_cluster(odd.ids).into_iter().find(|(_, count)| count.counted < count.listed);
             if let Some((id, count)) = short {
-                return Err(refusal(Some(odd), &miscounted(id, count)));
+                return Err(refusal(Some(odd), &describe_miscount(id, count)));
             }
         }
         let tuples =
@@ -104,17 +112,18 @@ impl<'b> Counts<'b> {
             });
         let mut clusters: Vec<_> = tuples.chain(events).collect();
         clusters.sort_by_key(|(_, ids, _)| !self.book.is_own(ids));
-        let clusters =
-            clusters.into_iter().map(|(owner, ids, what)| format!("{} ({what})", name(owner, ids)));
+        let clusters = clusters
+            .into_iter()
+            .map(|(owner, ids, what)| format!("{} ({what})", describe_cluster(owner, ids)));
         let surplus = surplus.iter().map(|(id, Count { counted, listed, .. })| {
             format!("operator {id} ({counted} validators in the contract, not {listed})")
         });
         Ok(clusters.chain(unconfirmed).chain(surplus).collect())
     }
 
-    /// The owners of odd clusters whose number of validators nothing has confirmed.
+    /// The owners of odd clusters whose validator count is unconfirmed.
     pub(super) fn owners_that_may_have_more(&self) -> BTreeSet<Address> {
-        let is_counted = |odd: &Odd<'_>| {
+        let is_counted = |odd: &OddCluster<'_>| {
             let counts = self.of_cluster(odd.ids);
             let is_charged = odd.tuple.active && odd.tuple.validator_count > 0 && !counts.is_empty();
             is_charged && counts.iter().all(|(_, count)| count.counted == count.listed)
@@ -123,16 +132,20 @@ impl<'b> Counts<'b> {
     }
 }
 
-fn miscounted(id: u64, Count { counted, listed, .. }: &Count) -> String {
+fn describe_miscount(id: u64, Count { counted, listed, .. }: &Count) -> String {
     format!("operator {id} has {counted} validators in the contract, not {listed}")
 }
 
-/// Names the odd cluster that is the likely cause.
-fn refusal(odd: Option<&Odd<'_>>, why: &str) -> Untrue {
-    Untrue(odd.map_or_else(
+/// Builds the error, naming the likely cluster.
+fn refusal(odd: Option<&OddCluster<'_>>, why: &str) -> Mismatch {
+    Mismatch(odd.map_or_else(
         || why.to_owned(),
         |odd| {
-            format!("{} differs from the contract ({}), and {why}", name(odd.owner, odd.ids), odd.objection)
+            format!(
+                "{} differs from the contract ({}), and {why}",
+                describe_cluster(odd.owner, odd.ids),
+                odd.objection
+            )
         },
     ))
 }

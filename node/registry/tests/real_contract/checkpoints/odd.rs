@@ -1,4 +1,5 @@
-//! Histories that the real contracts have had, in which events and state differ; and what a forger might hide behind one.
+//! Histories that the real contracts have had, in which events and state differ; and what a forger might hide
+//! behind one.
 
 use alloy_primitives::{Bytes, U256, keccak256};
 use checkpoint::{ClusterRow, Registration, Row, Standing};
@@ -148,7 +149,8 @@ async fn nor_does_a_strangers_liquidation_or_operator_that_differs() {
     assert_eq!((node.armed(), found), (vec![10, 11], expected));
     assert_eq!(node.digest(&world).await, world.full.digest(&world).await);
 
-    // With two operators gone a cluster cannot sign, so nothing that could hides behind a surplus at the other two.
+    // With two operators gone a cluster cannot sign, so nothing that could hides behind a surplus at the
+    // other two.
     for id in [5, 6] {
         world.chain.send(&account(0), operator::remove(id));
     }
@@ -180,10 +182,10 @@ async fn our_own_odd_clusters_are_served_as_the_contract_has_them() {
         liquidated: true,
         ..ValidatorRow::clone(node.registry.set().validator(&key(30)).unwrap())
     };
-    let ((folder, vault), mut batch) = (node.kill().await, Batch::new());
+    let ((dir, vault), mut batch) = (node.kill().await, Batch::new());
     batch.put(RegistryTable::Validators, key(30).0, row.as_ssz_bytes());
-    RegistryDb::open(folder.path()).unwrap().commit(batch).unwrap();
-    let node = Node::open(&world, 1, None, folder, vault);
+    RegistryDb::open(dir.path()).unwrap().commit(batch).unwrap();
+    let node = Node::open(&world, 1, None, dir, vault);
     assert_eq!(node.digest(&world).await, digest);
     assert_eq!((node.active(), node.since(30)), (vec![10, 11, 30, 31], Some(file.time)));
     assert_eq!(node.registry.activity().borrow().as_ref().unwrap().repair.as_ref().unwrap().validators, 1);

@@ -227,7 +227,8 @@ async fn a_false_fee_recipient_arms_nothing() {
     assert_eq!(node.registry.set().fee_recipient_of(account(1).address()), chosen);
 }
 
-/// A stranger has registered validator 30 with our share of validator 10, and does the same with 31 after the checkpoint.
+/// A stranger has registered validator 30 with our share of validator 10, and does the same with 31 after the
+/// checkpoint.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_of_a_share_is_later_by_its_receipt_whatever_the_checkpoint_says() {
     let world = World::new();
@@ -282,7 +283,8 @@ async fn a_copy_stops_when_the_validator_whose_share_is_hidden_leaves() {
     }
 }
 
-/// Validator 13 was with operator 1, and has moved. A stranger has really registered validator 30 with that share.
+/// Validator 13 was with operator 1, and has moved. A stranger has really registered validator 30 with that
+/// share.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_audit_ends_a_copy_whose_first_registration_was_left_out() {
     let world = World::new();
@@ -338,7 +340,7 @@ async fn an_owner_that_comes_after_the_checkpoint_has_its_fee_recipient_proven()
 
 /// The row is as the released version wrote it, and the audit never ends.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_of_the_released_version_gets_its_proofs_from_a_history_client() {
+async fn a_directory_of_the_released_version_gets_its_proofs_from_a_history_client() {
     let world = World::new();
     let file = world.checkpoint().await;
     world.register(1, 14, LOW);
@@ -346,10 +348,10 @@ async fn a_folder_of_the_released_version_gets_its_proofs_from_a_history_client(
     world.prune_before(&file);
     let node = Node::from(&world, 1, &file, Hold).await;
     assert!(missing(&node).contains("no execution client has the receipts"), "{}", missing(&node));
-    let (folder, vault) = node.kill().await;
+    let (dir, vault) = node.kill().await;
     vault.claimed.lock().unwrap().clear();
 
-    let db = RegistryDb::open(folder.path()).unwrap();
+    let db = RegistryDb::open(dir.path()).unwrap();
     let row = db.get(RegistryTable::Binding, b"checkpoint").unwrap().unwrap();
     let mut row: Value = serde_json::from_slice(&row).unwrap();
     let keep = |object: &mut Value, names: &[&str]| {
@@ -364,7 +366,7 @@ async fn a_folder_of_the_released_version_gets_its_proofs_from_a_history_client(
 
     let (history, (_pace, off)) =
         ([world.chain.anvil.url.parse().unwrap()], tokio::sync::watch::channel(Some(0)));
-    let node = Node::open_with(&world, 1, folder, vault, |follower| {
+    let node = Node::open_with(&world, 1, dir, vault, |follower| {
         follower.with_history_urls(&history).with_audit_pace(off, std::sync::Arc::new(|| false))
     });
     signs(&node, &[10, 11, 14]).await;
@@ -379,21 +381,21 @@ async fn proofs_outlast_a_gap_but_not_a_reorg_past_their_block() {
     world.register(1, 14, LOW);
     let first = world.checkpoint().await.proven_by(&[&proofs(&world).await]);
     world.prune_before(&first);
-    let (folder, vault) = Node::from(&world, 1, &first, Hold).await.kill().await;
+    let (dir, vault) = Node::from(&world, 1, &first, Hold).await.kill().await;
 
     world.register(4, 31, HIGH);
     let second = world.checkpoint().await;
     world.prune_before(&second);
-    let node = Node::open(&world, 1, Some((&second, Hold)), folder, vault);
+    let node = Node::open(&world, 1, Some((&second, Hold)), dir, vault);
     node.digest(&world).await;
     assert_eq!((node.fetched.load(SeqCst), node.armed()), (1, vec![10, 11, 14]));
 
-    let (folder, vault) = node.kill().await;
+    let (dir, vault) = node.kill().await;
     let height = head(&world.chain).0;
     world.chain.rpc.call("evm_revert", &json!([before]));
     world.mine(height + 1 - head(&world.chain).0);
     world.unprune();
-    let node = Node::open(&world, 1, Some((&second, Hold)), folder, vault);
+    let node = Node::open(&world, 1, Some((&second, Hold)), dir, vault);
     node.digest(&world).await;
     assert_eq!(node.armed(), [10, 11]);
 }
@@ -462,8 +464,8 @@ async fn a_block_that_no_client_gives_costs_only_its_own_proofs() {
         (method == "eth_getBlockReceipts" && params[0] == huge).then_some(Value::Null)
     });
     let (_pace, off) = tokio::sync::watch::channel(Some(0));
-    let (folder, vault) = Node::from(&world, 1, &file, Hold).await.kill().await;
-    let node = Node::open_with(&world, 1, folder, vault, |follower| {
+    let (dir, vault) = Node::from(&world, 1, &file, Hold).await.kill().await;
+    let node = Node::open_with(&world, 1, dir, vault, |follower| {
         let follower = follower.with_history_urls(&[history.parse().unwrap()]);
         follower.with_audit_pace(off, std::sync::Arc::new(|| false))
     });
@@ -480,8 +482,8 @@ async fn of_an_owners_choices_after_the_checkpoint_the_last_two_are_kept() {
         world.chain.send(&account(3), validator::set_fee_recipient(Address::repeat_byte(recipient)));
     }
     node.digest(&world).await;
-    let (folder, _) = node.kill().await;
-    let row = RegistryDb::open(folder.path()).unwrap().get(RegistryTable::Binding, b"checkpoint");
+    let (dir, _) = node.kill().await;
+    let row = RegistryDb::open(dir.path()).unwrap().get(RegistryTable::Binding, b"checkpoint");
     let mut row: Value = serde_json::from_slice(&row.unwrap().unwrap()).unwrap();
     let mut kept: Vec<(Address, Address)> = serde_json::from_value(row["word"]["recipients"].take()).unwrap();
     kept.sort_by_key(|(_, recipient)| *recipient);

@@ -1,4 +1,5 @@
-//! A contract with a history, a node that has read all of it, and nodes behind a client that may have dropped it.
+//! A contract with a history, a node that has read all of it, and nodes behind a client that may have dropped
+//! it.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -218,8 +219,8 @@ pub struct World {
 }
 
 impl World {
-    /// Account 1 has validators 10 and 11 with [`LOW`], and 12 and 13 with [`HIGH`]; 13 has moved there. Account 2 has 20 with `LOW`, liquidated,
-    /// and a registration of 21 that nodes ignore.
+    /// Account 1 has validators 10 and 11 with [`LOW`], and 12 and 13 with [`HIGH`]; 13 has moved there.
+    /// Account 2 has 20 with `LOW`, liquidated, and a registration of 21 that nodes ignore.
     pub fn new() -> Self {
         let chain = Chain::with_operators(7);
         let calls = Arc::<OnceLock<fn(&mut Value)>>::default();
@@ -233,8 +234,8 @@ impl World {
             change.get().filter(|_| method == "eth_call")?(params);
             None
         });
-        let folder = tempfile::tempdir().unwrap();
-        let full = Node::run(&chain, &chain.anvil.url, 7, folder, Arc::default(), |follower| follower);
+        let dir = tempfile::tempdir().unwrap();
+        let full = Node::run(&chain, &chain.anvil.url, 7, dir, Arc::default(), |follower| follower);
         let world = Self { chain, full, calls, headers_by, url, faults };
         for (validator, operators) in [(10, LOW), (11, LOW), (12, HIGH), (13, LOW)] {
             world.register(1, validator, operators);
@@ -268,7 +269,8 @@ impl World {
         self.register_with(by, validator, LOW, Self::copy(validator, owner, self.nonce(owner), copied));
     }
 
-    /// The shares that operators 1 and 2 have of another validator, and keys for the other two that make them combine.
+    /// The shares that operators 1 and 2 have of another validator, and keys for the other two that make them
+    /// combine.
     pub fn copy(validator: u8, owner: Address, nonce: u64, copied: u8) -> Vec<u8> {
         let copied = split(copied, LOW, 0);
         let [first, second] = [0, 1].map(|at| copied[at].secret.public_key());
@@ -345,13 +347,13 @@ impl World {
     }
 }
 
-fn config(chain: &Chain, url: &str, operator: u8, folder: &Path) -> RegistryConfig {
+fn config(chain: &Chain, url: &str, operator: u8, dir: &Path) -> RegistryConfig {
     let mut rules = NetworkRules::from_toml(include_str!("../../../../types/samples/local.toml")).unwrap();
     rules.contract = chain.address;
     let pause = Duration::from_millis(50);
     let timing = Timing { poll: pause, backoff_least: pause, backoff_most: pause, ..Timing::of(&rules) };
     RegistryConfig {
-        folder: folder.to_owned(),
+        folder: dir.to_owned(),
         rules: Arc::new(rules),
         urls: url.split(' ').map(|url| url.parse().unwrap()).collect(),
         operator_key_text: key_text(operator.into()),
@@ -367,7 +369,7 @@ pub struct Node {
     pub fetched: Arc<AtomicU32>,
     operator: u8,
     task: JoinHandle<Result<(), registry::RegistryError>>,
-    folder: TempDir,
+    dir: TempDir,
 }
 
 impl Node {
@@ -375,32 +377,32 @@ impl Node {
         chain: &Chain,
         url: &str,
         operator: u8,
-        folder: TempDir,
+        dir: TempDir,
         vault: Arc<Vault>,
         equip: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        let config = config(chain, url, operator, folder.path());
+        let config = config(chain, url, operator, dir.path());
         // Keys are in memory only.
         vault.armed.lock().unwrap().clear();
         let armer = Arc::<Vault>::clone(&vault);
         let (registry, follower) = Registry::open(config, Arc::new(Opener(operator)), armer).unwrap();
         let task = tokio::spawn(equip(follower).run());
-        Self { registry, vault, fetched: Arc::default(), operator, task, folder }
+        Self { registry, vault, fetched: Arc::default(), operator, task, dir }
     }
 
     pub fn open_with(
         world: &World,
         operator: u8,
-        folder: TempDir,
+        dir: TempDir,
         vault: Arc<Vault>,
         equip: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        Self::run(&world.chain, &world.url, operator, folder, vault, equip)
+        Self::run(&world.chain, &world.url, operator, dir, vault, equip)
     }
 
-    pub fn open(world: &World, operator: u8, given: Given<'_>, folder: TempDir, vault: Arc<Vault>) -> Self {
+    pub fn open(world: &World, operator: u8, given: Given<'_>, dir: TempDir, vault: Arc<Vault>) -> Self {
         let fetched = Arc::<AtomicU32>::default();
-        let node = Self::open_with(world, operator, folder, vault, |follower| match given {
+        let node = Self::open_with(world, operator, dir, vault, |follower| match given {
             Some((file, unproven)) => {
                 follower.with_checkpoints(Arc::new(Source(file.clone(), Arc::clone(&fetched))), unproven)
             }
@@ -434,13 +436,13 @@ impl Node {
         self.task.abort();
         let _cancelled = self.task.await;
         // Work on another thread ends by itself, and holds the database until then.
-        until(|| store::RegistryDb::open(self.folder.path()).is_ok()).await;
-        (self.folder, self.vault)
+        until(|| store::RegistryDb::open(self.dir.path()).is_ok()).await;
+        (self.dir, self.vault)
     }
 
     pub async fn restart(self, world: &World, given: Given<'_>) -> Self {
-        let (operator, (folder, vault)) = (self.operator, self.kill().await);
-        let node = Self::open(world, operator, given, folder, vault);
+        let (operator, (dir, vault)) = (self.operator, self.kill().await);
+        let node = Self::open(world, operator, given, dir, vault);
         node.digest(world).await;
         node
     }
