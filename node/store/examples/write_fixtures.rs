@@ -13,13 +13,13 @@ use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
 use test_support::fixture;
 
 fn main() {
-    let folder = tempfile::tempdir().unwrap();
-    let registry = RegistryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let registry = RegistryDb::open(dir.path()).unwrap();
     registry.commit(samples::batch(samples::registry())).unwrap();
-    let journal = JournalDb::open(folder.path()).unwrap();
+    let journal = JournalDb::open(dir.path()).unwrap();
     journal.commit(samples::batch(samples::journal())).unwrap();
     journal.archive().add(32, &[samples::older_duty()]).unwrap();
-    let history = HistoryDb::open(folder.path()).unwrap();
+    let history = HistoryDb::open(dir.path()).unwrap();
     history
         .transact::<_, StoreError>(|transaction| {
             for (table, key, value) in samples::history() {
@@ -31,16 +31,16 @@ fn main() {
     let schemas = [registry.schema(), journal.schema(), history.schema()];
     drop((registry, journal, history));
     for (name, schema) in ["registry", "journal", "history"].into_iter().zip(schemas) {
-        write(folder.path(), name, schema);
+        write(dir.path(), name, schema);
     }
 }
 
-fn write(folder: &Path, name: &str, schema: u32) {
+fn write(dir: &Path, name: &str, schema: u32) {
     let path = fixture::path(name, schema);
     if path.exists() {
         return;
     }
-    let text = fixture::pack(folder, name);
+    let text = fixture::pack(dir, name);
     let copy = tempfile::tempdir().unwrap();
     fixture::unpack(&text, copy.path());
     assert_eq!(fixture::pack(copy.path(), name), text, "the text does not hold the whole file");

@@ -1,6 +1,8 @@
-//! The journal's older duty records, in files of [`Archive::SLOTS`] slots that no start reads (layout: `migrations/journal`).
+//! The journal's older duty records, in files of [`Archive::SLOTS`] slots, not read at startup (layout:
+//! `migrations/journal`).
 //!
-//! A file is written whole under another name and then renamed, so readers and copies need no lock. Damage costs the slots that it lies in.
+//! A file is written whole under another name and then renamed, so readers and copies need no lock. Damage
+//! loses only the affected slots.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -10,30 +12,30 @@ use std::path::{Path, PathBuf};
 
 use migrations::{DatabaseFile, Row};
 
-use crate::lock::sync_folder;
+use crate::lock::sync_dir;
 use crate::sled_file::compaction::DRAFT;
 use crate::{StoreError, frame, room};
 
-/// Its folder, inside the journal's.
-pub(crate) const FOLDER: &str = "duties";
+/// Subdirectory of the journal.
+pub(crate) const DIRECTORY: &str = "duties";
 pub(crate) const FILE: DatabaseFile = DatabaseFile::Journal;
 const INDEX_LEN: u64 = 4 + 4 * Archive::SLOTS;
 
-/// The files. The key of a row begins with its slot, big-endian. One thread at a time may change them.
+/// Files of older duty records. Row keys begin with the slot, big-endian. One writer at a time.
 #[derive(Debug, Clone)]
 pub struct Archive {
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Archive {
-    /// Slots in a file. The first one is a multiple of this, and names the file.
+    /// Slots per file. A file is named by its first slot, a multiple of this.
     pub const SLOTS: u64 = 32;
 
     pub(crate) fn inside(journal: &Path) -> Self {
-        Self { folder: journal.join(FOLDER) }
+        Self { dir: journal.join(DIRECTORY) }
     }
 
-    /// The first slot of the file that `slot` belongs in.
+    /// The first slot of the file that covers `slot`.
     #[must_use]
     pub const fn first_of(slot: u64) -> u64 {
         slot.saturating_sub(slot % Self::SLOTS)
@@ -42,21 +44,22 @@ impl Archive {
     /// The rows of one slot, in key order.
     ///
     /// # Errors
-    /// The file cannot be read, or is damaged there.
+    /// The file is unreadable, or the slot damaged.
     pub fn rows(&self, slot: u64) -> Result<Vec<Row>, StoreError> {
         let path = self.path(slot);
         match File::open(&path).and_then(|file| read(&file, slot)) {
             Ok(Some(rows)) => Ok(rows),
             Ok(None) => Err(StoreError::DamagedSlot { slot, path }),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-            Err(error) => Err(failed("reading", &path)(error)),
+            Err(error) => Err(io_error("reading", &path)(error)),
         }
     }
 
-    /// Adds to the file that begins with slot `first` those `rows` that belong in it, in place of older ones of the same keys. Durable when it returns.
+    /// Durably adds to the file that begins at slot `first` those `rows` that belong in it, replacing older
+    /// rows with the same keys.
     ///
     /// # Errors
-    /// The disk refuses, or is nearly full.
+    /// A disk operation fails, or the disk is nearly full.
     pub fn add(&self, first: u64, rows: &[Row]) -> Result<(), StoreError> {
         let (mut index, mut blocks) = (Vec::new(), Vec::new());
         for slot in (0..Self::SLOTS).map(|place| first.saturating_add(place)) {
@@ -84,12 +87,12 @@ impl Archive {
     }
 
     fn write(&self, first: u64, parts: &[Vec<u8>]) -> Result<(), StoreError> {
-        let (draft, path) = (self.folder.join(DRAFT), self.path(first));
+        let (draft, path) = (self.dir.join(DRAFT), self.path(first));
         let write = || {
-            // Not with its parents: a journal that was moved away is not begun anew here.
-            if !self.folder.try_exists()? {
-                fs::create_dir(&self.folder)?;
-                File::open(self.folder.join(".."))?.sync_all()?;
+            // Not recursively: a journal that was moved away must not be recreated.
+            if !self.dir.try_exists()? {
+                fs::create_dir(&self.dir)?;
+                File::open(self.dir.join(".."))?.sync_all()?;
             }
             let mut file = File::create(&draft)?;
             let bytes = parts.iter().map(Vec::len).sum::<usize>();
@@ -98,19 +101,19 @@ impl Archive {
             file.sync_data()?;
             fs::rename(&draft, &path)
         };
-        // A draft that stays is written over by the next one.
-        write().inspect_err(|_| drop(fs::remove_file(&draft))).map_err(failed("writing", &path))?;
-        sync_folder(&self.folder, FILE)
+        // The next write overwrites a leftover draft.
+        write().inspect_err(|_| drop(fs::remove_file(&draft))).map_err(io_error("writing", &path))?;
+        sync_dir(&self.dir, FILE)
     }
 
-    /// The bytes of each file, by its first slot.
+    /// File sizes in bytes, by first slot.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    /// The directory is unreadable.
     pub fn files(&self) -> Result<BTreeMap<u64, u64>, StoreError> {
         let list = || {
             let mut files = BTreeMap::new();
-            for entry in fs::read_dir(&self.folder)? {
+            for entry in fs::read_dir(&self.dir)? {
                 let entry = entry?;
                 let first = entry.file_name().to_str().and_then(|name| name.parse().ok());
                 if let Some(first) = first.filter(|first| self.path(*first) == entry.path()) {
@@ -119,31 +122,31 @@ impl Archive {
             }
             Ok(files)
         };
-        let is_there = self.folder.try_exists();
+        let is_there = self.dir.try_exists();
         is_there
             .and_then(|is_there| if is_there { list() } else { Ok(BTreeMap::new()) })
-            .map_err(failed("reading", &self.folder))
+            .map_err(io_error("reading", &self.dir))
     }
 
     /// Removes the file that begins with slot `first`.
     ///
     /// # Errors
-    /// The disk refuses.
+    /// The unlink fails.
     pub fn remove(&self, first: u64) -> Result<(), StoreError> {
         let path = self.path(first);
-        fs::remove_file(&path).map_err(failed("pruning", &path))
+        fs::remove_file(&path).map_err(io_error("pruning", &path))
     }
 
     fn path(&self, slot: u64) -> PathBuf {
-        self.folder.join(format!("{:020}", Self::first_of(slot)))
+        self.dir.join(format!("{:020}", Self::first_of(slot)))
     }
 }
 
-pub(crate) fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
+pub(crate) fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     move |source| StoreError::Io { file: FILE, action, path: path.to_owned(), source }
 }
 
-/// A part of 4 GiB, which no slot has, would read as damage.
+/// A length of 4 GiB, which never occurs, reads as damage.
 fn length(bytes: &[u8]) -> [u8; 4] {
     u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes()
 }
@@ -190,8 +193,8 @@ mod tests {
 
     #[test]
     fn later_rows_join_those_of_a_file_and_replace_their_like() {
-        let folder = tempfile::tempdir().unwrap();
-        let archive = Archive::inside(folder.path());
+        let dir = tempfile::tempdir().unwrap();
+        let archive = Archive::inside(dir.path());
         assert!(archive.files().unwrap().is_empty() && archive.rows(64).unwrap().is_empty());
         archive.add(64, &[row(64, 2, "a"), row(64, 3, "b"), row(95, 1, "c")]).unwrap();
         archive.add(64, &[row(64, 1, "d"), row(64, 3, "e")]).unwrap();
@@ -203,8 +206,8 @@ mod tests {
 
     #[test]
     fn a_changed_or_missing_byte_is_an_error_and_never_another_answer() {
-        let folder = tempfile::tempdir().unwrap();
-        let archive = Archive::inside(folder.path());
+        let dir = tempfile::tempdir().unwrap();
+        let archive = Archive::inside(dir.path());
         archive.add(0, &[row(0, 1, "first"), row(31, 1, "last")]).unwrap();
         let all = || (0..32).map(|slot| archive.rows(slot).ok()).collect::<Vec<_>>();
         let (whole, bytes) = (all(), fs::read(archive.path(0)).unwrap());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use migrations::Table;
 
-/// Changes to rows of one file; the last change of a row counts.
+/// Changes to be committed together; a row's last change wins.
 #[derive(Clone, Debug)]
 pub struct Batch<T> {
     changes: BTreeMap<(T, Vec<u8>), Option<Vec<u8>>>,
@@ -17,7 +17,7 @@ impl<T> Default for Batch<T> {
 }
 
 impl<T: Table + Ord> Batch<T> {
-    /// No changes yet.
+    /// An empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -33,13 +33,13 @@ impl<T: Table + Ord> Batch<T> {
         self.changes.insert((table, key.into()), None);
     }
 
-    /// What this batch does to a row: `None` if nothing, `Some(None)` if it removes it.
+    /// The batch's change to a row: `None` if untouched, `Some(None)` for a removal.
     #[must_use]
     pub fn change(&self, table: T, key: &[u8]) -> Option<Option<&[u8]>> {
         self.changes.get(&(table, key.to_vec())).map(Option::as_deref)
     }
 
-    /// Rows touched.
+    /// Changed rows.
     #[must_use]
     pub fn len(&self) -> usize {
         self.changes.len()
@@ -60,5 +60,5 @@ impl<T: Table + Ord> Batch<T> {
     }
 }
 
-/// Table name and key to the new value, or to nothing.
+/// New values by table and key; `None` for a removal.
 pub(crate) type Changes = BTreeMap<(String, Vec<u8>), Option<Vec<u8>>>;

@@ -1,4 +1,4 @@
-//! A damaged file makes an engine panic now and then (sled at open above all). Here the panic ends and becomes an error.
+//! Turns storage engine panics into errors. A damaged file can make an engine panic, above all sled at open.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,19 +10,19 @@ use crate::StoreError;
 /// Runs engine code. A panic becomes [`StoreError::Damaged`].
 ///
 /// Unwind safety: callers stop the file on any error, so no half-changed state is used afterwards.
-pub(crate) fn contained<R>(
+pub(crate) fn catch_panic<R>(
     file: DatabaseFile,
     work: impl FnOnce() -> Result<R, StoreError>,
 ) -> Result<R, StoreError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
         Err(StoreError::Damaged {
             file,
-            detail: format!("storage engine panicked: {}", text(payload.as_ref())),
+            detail: format!("storage engine panicked: {}", panic_message(payload.as_ref())),
         })
     })
 }
 
-fn text(payload: &(dyn Any + Send)) -> &str {
+fn panic_message(payload: &(dyn Any + Send)) -> &str {
     payload
         .downcast_ref::<&str>()
         .copied()
@@ -34,12 +34,12 @@ fn text(payload: &(dyn Any + Send)) -> &str {
 mod tests {
     use migrations::DatabaseFile;
 
-    use super::contained;
+    use super::catch_panic;
     use crate::StoreError;
 
     #[test]
     fn a_panic_of_the_engine_becomes_damage_with_its_words() {
-        let answer = contained::<()>(DatabaseFile::Journal, || panic!("segment {} is odd", 7));
+        let answer = catch_panic::<()>(DatabaseFile::Journal, || panic!("segment {} is odd", 7));
         let Err(StoreError::Damaged { file: DatabaseFile::Journal, detail }) = answer else {
             panic!("{answer:?}");
         };

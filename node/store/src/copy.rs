@@ -1,6 +1,7 @@
-//! A copy of a sled file that another process may be writing.
+//! Copies a sled database that another process may be writing.
 //!
-//! A copy from the middle of a commit is found out when it is opened, since every row and their number are checked then. Another one is taken.
+//! A copy taken in the middle of a commit is detected on opening, which checks every row and the row count.
+//! The copy is then retried.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,20 +12,20 @@ use migrations::Table;
 use crate::sled_file::compaction::DRAFT;
 use crate::{JournalDb, SledFile, StoreError, archive, presence};
 
-/// Copies that are taken before the file counts as damaged, and the pause between them.
+/// Copy attempts before the file counts as damaged, and the pause between them.
 const ATTEMPTS: u32 = 8;
 const PAUSE: Duration = Duration::from_millis(200);
 
 impl<T: Table + Ord> SledFile<T> {
-    /// Copies the file in the data folder `from` into the folder `to`, which has none yet, and opens the copy.
+    /// Copies the database from data directory `from` to `to`, which has none yet, and opens the copy.
     ///
     /// # Errors
     /// As [`SledFile::open_existing`].
     pub fn open_copy(from: &Path, to: &Path) -> Result<Self, StoreError> {
-        Self::open_copy_with(from, to, copy_folder)
+        Self::open_copy_with(from, to, copy_dir)
     }
 
-    /// `bring` puts the archive into the copy.
+    /// `bring` copies or links the archive.
     fn open_copy_with(
         from: &Path,
         to: &Path,
@@ -38,7 +39,7 @@ impl<T: Table + Ord> SledFile<T> {
         let failed = |source| StoreError::Io { file, action: "copying", path: copy.clone(), source };
         let mut attempt = 1;
         loop {
-            copy_folder(&original, &copy).map_err(failed)?;
+            copy_dir(&original, &copy).map_err(failed)?;
             match Self::open_existing(to) {
                 Err(StoreError::Damaged { .. } | StoreError::Engine { .. }) if attempt < ATTEMPTS => {
                     attempt += 1;
@@ -47,10 +48,10 @@ impl<T: Table + Ord> SledFile<T> {
                 }
                 Err(error) => return Err(error),
                 Ok(opened) => {
-                    // Afterwards: a record is in these files before it leaves the engine.
-                    let older = original.join(archive::FOLDER);
+                    // Archive last: records reach it before they leave the engine.
+                    let older = original.join(archive::DIRECTORY);
                     if older.try_exists().map_err(failed)? {
-                        bring(&older, &copy.join(archive::FOLDER)).map_err(failed)?;
+                        bring(&older, &copy.join(archive::DIRECTORY)).map_err(failed)?;
                     }
                     return Ok(opened);
                 }
@@ -60,7 +61,8 @@ impl<T: Table + Ord> SledFile<T> {
 }
 
 impl JournalDb {
-    /// As [`SledFile::open_copy`], but the archive, which may have gigabytes, is read where it is. The copy is for reading only.
+    /// As [`SledFile::open_copy`], but links the archive, which may be gigabytes, instead of copying it. For
+    /// reading only.
     ///
     /// # Errors
     /// As [`SledFile::open_existing`].
@@ -68,13 +70,13 @@ impl JournalDb {
         Self::open_copy_with(from, to, link)
     }
 
-    /// The same with nothing but the archive, for a journal whose engine is damaged.
+    /// Opens a view of only the archive, for a journal whose engine is damaged.
     ///
     /// # Errors
     /// As [`SledFile::open`].
     pub fn open_archive_view(from: &Path, to: &Path) -> Result<Self, StoreError> {
         let (empty, file) = (Self::open(to)?, archive::FILE);
-        let [older, path] = [from, to].map(|folder| folder.join(file.name()).join(archive::FOLDER));
+        let [older, path] = [from, to].map(|dir| dir.join(file.name()).join(archive::DIRECTORY));
         link(&older, &path).map_err(|source| StoreError::Io { file, action: "linking", path, source })?;
         Ok(empty)
     }
@@ -84,15 +86,16 @@ fn link(original: &Path, name: &Path) -> io::Result<()> {
     std::os::unix::fs::symlink(std::path::absolute(original)?, name)
 }
 
-/// The log comes last: a summary of it that is older does no harm, one that is newer does. Files that go away meanwhile are not needed.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+/// Copies sled's log last: a snapshot older than the log is harmless, a newer one is not. Files that vanish
+/// meanwhile are not needed.
+fn copy_dir(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
     let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
-    entries.retain(|entry| entry.file_name() != archive::FOLDER && entry.file_name() != DRAFT);
+    entries.retain(|entry| entry.file_name() != archive::DIRECTORY && entry.file_name() != DRAFT);
     entries.sort_by_key(|entry| entry.file_name() == "db");
     for entry in entries {
         let (path, copy) = (entry.path(), to.join(entry.file_name()));
-        let copied = if path.is_dir() { copy_folder(&path, &copy) } else { fs::copy(&path, &copy).map(drop) };
+        let copied = if path.is_dir() { copy_dir(&path, &copy) } else { fs::copy(&path, &copy).map(drop) };
         match copied {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             other => other?,

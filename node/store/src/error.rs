@@ -1,4 +1,4 @@
-//! Everything that can go wrong with a file, whose fault it is and what to do next.
+//! Database errors, with their causes and what the operator should do about them.
 
 use std::error::Error;
 use std::io;
@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use migrations::{DatabaseFile, StepError};
 
-/// What an operator does about a damaged or lost file.
+/// Advice to the operator for a damaged or lost file.
 #[must_use]
 pub const fn remedy(file: DatabaseFile) -> &'static str {
     match file {
@@ -36,10 +36,10 @@ pub enum StoreError {
     InUse {
         /// The file.
         file: DatabaseFile,
-        /// Its lock.
+        /// Lockfile.
         lock: PathBuf,
     },
-    /// The file was asked for, and there is none.
+    /// A database that must exist is missing.
     #[error(
         "there is no {} database at {path}: check the data directory",
         .file.label()
@@ -47,10 +47,10 @@ pub enum StoreError {
     Missing {
         /// The file.
         file: DatabaseFile,
-        /// Where it was looked for.
+        /// The expected path.
         path: PathBuf,
     },
-    /// The file system refused.
+    /// A file operation failed.
     #[error(
         "{} database error: {action} failed at {path}: {source}; check disk, space and permissions",
         .file.label()
@@ -58,14 +58,14 @@ pub enum StoreError {
     Io {
         /// The file.
         file: DatabaseFile,
-        /// What was tried.
+        /// The operation.
         action: &'static str,
-        /// Where.
+        /// Path.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The engine refused.
+    /// The engine failed.
     #[error(
         "{} database error: {action} failed: {source}; check disk, space and permissions",
         .file.label()
@@ -73,12 +73,12 @@ pub enum StoreError {
     Engine {
         /// The file.
         file: DatabaseFile,
-        /// What was tried.
+        /// The operation.
         action: &'static str,
-        /// What the engine said.
+        /// The engine's error.
         source: Box<dyn Error + Send + Sync>,
     },
-    /// The content is not what was written.
+    /// The database's contents are corrupt.
     #[error(
         "the {} database is damaged ({detail}); {}",
         .file.label(),
@@ -87,10 +87,10 @@ pub enum StoreError {
     Damaged {
         /// The file.
         file: DatabaseFile,
-        /// What was found.
+        /// The symptom.
         detail: String,
     },
-    /// A file of the journal's older duties is not what was written.
+    /// An archive file of older duty records is corrupt.
     #[error(
         "the duty records for slot {slot} are damaged in {path}: check the disk; removing that file loses only the records in it"
     )]
@@ -100,7 +100,7 @@ pub enum StoreError {
         /// The file.
         path: PathBuf,
     },
-    /// The file belongs to another place in the data folder.
+    /// The file holds another of the node's databases.
     #[error(
         "not a {} database: were files in the data directory swapped?",
         .file.label()
@@ -135,10 +135,10 @@ pub enum StoreError {
         number: u32,
         /// Name of the step.
         name: &'static str,
-        /// What it said.
+        /// The cause.
         source: StepError,
     },
-    /// Another file has taken the place of one that is open.
+    /// The database file was replaced while it was open.
     #[error(
         "the {} database was replaced while it was open: start again, so that the new file is checked",
         .file.label()
@@ -147,7 +147,7 @@ pub enum StoreError {
         /// The file.
         file: DatabaseFile,
     },
-    /// An earlier write failed, so nothing is known about the disk.
+    /// Writes are refused because an earlier write failed.
     #[error(
         "an earlier write to the {} database failed: writes are refused until the disk works again; check disk and space",
         .file.label()
@@ -163,7 +163,7 @@ impl StoreError {
         Self::Damaged { file, detail: detail.into() }
     }
 
-    /// What was found, if the content of a sled file is not what was written.
+    /// Describes the corruption, if this error means a sled file is corrupt.
     pub(crate) fn damage(&self) -> Option<String> {
         use io::ErrorKind::{InvalidData, UnexpectedEof};
         if let Self::Damaged { detail, .. } = self {
@@ -195,12 +195,13 @@ impl StoreError {
         }
     }
 
-    /// True when the disk refused and may work again, so that trying later can help. False when the process can do nothing about it.
+    /// Returns `true` for a disk failure that may be transient, so a retry can help; `false` if the process
+    /// cannot fix the error.
     #[must_use]
     pub fn may_pass(&self) -> bool {
         match self {
             Self::Io { .. } | Self::Stopped { .. } => true,
-            Self::Engine { source, .. } => is_of_the_disk(source.as_ref()),
+            Self::Engine { source, .. } => is_disk_failure(source.as_ref()),
             Self::InUse { .. }
             | Self::Missing { .. }
             | Self::Damaged { .. }
@@ -213,8 +214,8 @@ impl StoreError {
     }
 }
 
-/// The engines also report a file that is cut short, or none of theirs, as an error of input and output.
-fn is_of_the_disk(error: &(dyn Error + Send + Sync + 'static)) -> bool {
+/// Detects disk failures. The engines also report truncated or foreign files as I/O errors.
+fn is_disk_failure(error: &(dyn Error + Send + Sync + 'static)) -> bool {
     use io::ErrorKind::{InvalidData, IsADirectory, PermissionDenied, UnexpectedEof};
     match (error.downcast_ref(), error.downcast_ref()) {
         (Some(redb::Error::Io(cause)), _) | (_, Some(sled::Error::Io(cause))) => {

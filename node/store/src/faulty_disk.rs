@@ -1,4 +1,5 @@
-//! A disk in memory that fails while a switch is on: for tests of what stands on a database (feature `faulty-disk`).
+//! An in-memory disk that fails while a switch is on, for testing code that uses a database (feature
+//! `faulty-disk`).
 
 use std::io;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
-//! How a row lies on disk: CRC-32 (little-endian), then the value.
+//! A row's disk format: CRC-32 (little-endian), then the value.
 //!
-//! The checksum covers table, key and value, so that a value which turns up under another key is damage as well.
+//! The checksum covers table, key and value, so that a value which turns up under another key is damage as
+//! well.
 
 /// Bytes before the value.
 pub(crate) const PREFIX_LEN: usize = 4;
@@ -16,7 +17,7 @@ pub(crate) fn checksum(table: &str, key: &[u8], value: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-/// The bytes to store for a row, and their checksum.
+/// Returns a row's stored form and its checksum.
 pub(crate) fn seal(table: &str, key: &[u8], value: &[u8]) -> (Vec<u8>, u32) {
     let sum = checksum(table, key, value);
     let mut bytes = Vec::with_capacity(PREFIX_LEN.saturating_add(value.len()));
@@ -25,7 +26,7 @@ pub(crate) fn seal(table: &str, key: &[u8], value: &[u8]) -> (Vec<u8>, u32) {
     (bytes, sum)
 }
 
-/// The value inside stored bytes and its checksum; `None` when they do not belong together.
+/// Splits stored bytes into value and checksum; `None` if the checksum does not match.
 pub(crate) fn unseal<'a>(table: &str, key: &[u8], bytes: &'a [u8]) -> Option<(&'a [u8], u32)> {
     let (prefix, value) = bytes.split_first_chunk::<PREFIX_LEN>()?;
     let stated = u32::from_le_bytes(*prefix);

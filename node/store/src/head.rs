@@ -1,14 +1,14 @@
-//! The head record of a file: which file it is, its schema, its generation, and the account of its rows.
+//! A database's head record: which database it is, its schema, generation, row count and checksum total.
 
 use migrations::DatabaseFile;
 
 use crate::{StoreError, frame};
 
-/// Name under which the head record is kept; never a table of a lineage.
+/// Table of the head record; no schema step may use this name.
 pub(crate) const HEAD_TABLE: &str = "meta";
 /// Key of the head record.
 pub(crate) const HEAD_KEY: &[u8] = b"head";
-/// Layout of the head record itself.
+/// Format version of the record.
 const LAYOUT: u8 = 1;
 const HEAD_LEN: usize = 1 + 1 + 4 + 8 + 16 + 8 + 8;
 
@@ -16,18 +16,18 @@ const HEAD_LEN: usize = 1 + 1 + 4 + 8 + 16 + 8 + 8;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Generation(pub u64);
 
-/// Identity of a file, drawn when it is created: a file that was lost and begun again has another one.
+/// Random id that a database file gets at creation, so a lost and recreated file has a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct FileId(pub [u8; 16]);
 
-/// What the head record says.
+/// A file's head record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Head {
     pub file: DatabaseFile,
     pub schema: u32,
     pub generation: Generation,
     pub id: FileId,
-    /// Rows of all tables.
+    /// Total row count.
     pub rows: u64,
     /// Sum of the checksums of all rows, wrapping.
     pub sum: u64,
@@ -47,8 +47,8 @@ impl Head {
         Self { file, schema: 0, generation: Generation(0), id: FileId(rand::random()), rows: 0, sum: 0 }
     }
 
-    /// Enters the change of one row into the account: checksum before and after, `None` for absent.
-    pub(crate) fn account(&mut self, before: Option<u32>, after: Option<u32>) {
+    /// Updates the row count and checksum total for one changed row; `None` means absent.
+    pub(crate) fn update_totals(&mut self, before: Option<u32>, after: Option<u32>) {
         if let Some(sum) = before {
             self.rows = self.rows.wrapping_sub(1);
             self.sum = self.sum.wrapping_sub(u64::from(sum));
@@ -65,8 +65,8 @@ impl Head {
         self
     }
 
-    /// Refuses a file that was opened anew, unless it is the one of `known` and has that commit.
-    pub(crate) fn require_all_of(&self, known: &Self) -> Result<(), StoreError> {
+    /// Fails unless this reopened file is the file of `known` and has that commit.
+    pub(crate) fn require_not_older(&self, known: &Self) -> Result<(), StoreError> {
         if self.generation > Generation(0) && self.id != known.id {
             return Err(StoreError::Replaced { file: self.file });
         }
@@ -85,7 +85,7 @@ impl Head {
         Err(StoreError::damaged(self.file, detail))
     }
 
-    /// The bytes to store.
+    /// Encodes the head.
     pub(crate) fn seal(&self) -> Vec<u8> {
         let mut value = Vec::with_capacity(HEAD_LEN);
         value.push(LAYOUT);
@@ -125,9 +125,9 @@ impl Head {
 pub(crate) enum HeadError {
     /// The checksum does not match.
     Checksum,
-    /// It is laid out in a way this binary does not know.
+    /// The format is unknown to this version.
     Layout,
-    /// It belongs to another file.
+    /// It is another database's.
     Kind,
 }
 
@@ -150,7 +150,7 @@ impl Reader<'_> {
     }
 }
 
-/// A count of rows made by reading them, to be compared with the head.
+/// Row count and checksum total of a scan, to compare with the head.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub rows: u64,
@@ -163,7 +163,7 @@ impl Tally {
         self.sum = self.sum.wrapping_add(u64::from(checksum));
     }
 
-    /// What is wrong, if anything.
+    /// Describes any mismatch.
     pub(crate) fn compare(&self, head: &Head) -> Result<(), String> {
         if self.rows != head.rows {
             return Err(format!("found {} rows, expected {}", self.rows, head.rows));
@@ -185,7 +185,7 @@ mod tests {
     fn a_head_reads_back_and_knows_its_file() {
         let mut head = Head::new(DatabaseFile::History).advanced();
         head.schema = 3;
-        head.account(None, Some(9));
+        head.update_totals(None, Some(9));
         let bytes = head.seal();
         assert_eq!(Head::unseal(DatabaseFile::History, &bytes), Ok(head));
         assert_eq!(Head::unseal(DatabaseFile::Registry, &bytes), Err(HeadError::Kind));
@@ -195,10 +195,10 @@ mod tests {
     #[test]
     fn the_account_follows_inserts_updates_and_removals() {
         let mut head = Head::new(DatabaseFile::Journal);
-        head.account(None, Some(10));
-        head.account(None, Some(20));
-        head.account(Some(10), Some(11));
-        head.account(Some(20), None);
+        head.update_totals(None, Some(10));
+        head.update_totals(None, Some(20));
+        head.update_totals(Some(10), Some(11));
+        head.update_totals(Some(20), None);
         let mut tally = Tally::default();
         tally.add(11);
         assert_eq!(tally.compare(&head), Ok(()));

@@ -8,24 +8,28 @@
 //! | [`HistoryDb`] | redb | one transaction, synced by the engine | irreplaceable |
 //! | [`JournalDb`] | sled | as the registry | past records are lost |
 //!
-//! What holds for all three:
+//! Guarantees for all three:
 //!
-//! 1. **A commit is durable when the call returns.** sled's own `flush` ends in `sync_file_range`, which loses
-//!    acknowledged writes in a power cut; [`SledFile`] therefore has one commit function that calls `fdatasync` on the log
-//!    after every flush. `tests/sync_trace.rs` watches the system calls.
-//! 2. **A failed write or read stops the file.** Nothing is known about what reached the disk, so every later commit is refused with
-//!    [`StoreError::Stopped`] until the file is opened and verified again. The owner of a history asks for that ([`RedbFile::recover`]);
-//!    the journal does it by itself ([`SledFile::recover`]).
-//! 3. **Damage is found at open, not in the middle of a duty.** Every row carries a CRC-32 over table, key and value; the
-//!    head record carries the number of rows and the sum of their checksums. Opening reads everything once and compares,
-//!    so a row that was lost, doubled, changed or rolled back alone is found. A panic inside an engine is caught and
-//!    reported as damage.
-//! 4. **Every commit has a generation**, and every file an identity, both in the head record: a reader of two files can
-//!    tell that one of them is older than the other expects. The last ones also stand in the lock file, so that a file which lost
-//!    commits is noticed: a history is refused then, the others report it ([`SledFile::rolled_back_from`]).
-//! 5. **A schema newer than this binary knows is refused**, an older one is migrated step by step, each step one commit.
+//! 1. **A commit is durable when the call returns.** sled's own `flush` ends in `sync_file_range`, which
+//!    loses acknowledged writes in a power cut; [`SledFile`] therefore has one commit function that calls
+//!    `fdatasync` on the log after every flush. `tests/sync_trace.rs` watches the system calls.
+//! 2. **A failed write or read stops the file.** The state on disk is then unknown, so every later commit is
+//!    refused with [`StoreError::Stopped`] until the file is reopened and verified. For the history, the
+//!    caller must trigger that ([`RedbFile::recover`]); the journal does it by itself
+//!    ([`SledFile::recover`]).
+//! 3. **Damage is found at open, not in the middle of a duty.** Every row carries a CRC-32 over table, key
+//!    and value; the head record carries the number of rows and the sum of their checksums. Opening reads
+//!    everything once and compares, so a row that was lost, doubled, changed or rolled back alone is found. A
+//!    panic inside an engine is caught and reported as damage.
+//! 4. **Every commit has a generation**, and every file an id, both in the head record: a reader of two files
+//!    can tell that one of them is older than the other expects. The latest values are also in the lock file,
+//!    so lost commits are detected: a history is then refused, the other files report it
+//!    ([`SledFile::rolled_back_from`]).
+//! 5. **A schema newer than this binary knows is refused**, an older one is migrated step by step, each step
+//!    one commit.
 //!
-//! Opening costs as much as there is to read, so the journal keeps its older duty records outside the engine, in an [`Archive`].
+//! Opening reads every row, so the journal keeps its older duty records outside the engine, in an
+//! [`Archive`].
 //!
 //! Keys and values are plain bytes: the crates above own their encodings.
 
@@ -58,7 +62,7 @@ pub use sled_file::SledFile;
 
 /// Cluster state from the contract.
 pub type RegistryDb = SledFile<RegistryTable>;
-/// Signing marks and records.
+/// Slashing protection data.
 pub type HistoryDb = RedbFile<HistoryTable>;
 /// Duty records and the event log.
 pub type JournalDb = SledFile<JournalTable>;

@@ -1,7 +1,7 @@
-//! One lock file per database, so that two processes never share one, whatever the engine does itself.
+//! One lock file per database, so that two processes never share one, whatever the engine does.
 //!
-//! The lock file also holds a witness: identity and generation of the last commit, written after it and not
-//! synced. It can be older than the database, never newer, unless the database went back.
+//! The lock file also holds a witness: the file id and generation of the last commit, written after it and
+//! not synced. It can be older than the database, but newer only if the database was rolled back.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -15,13 +15,13 @@ use crate::head::{FileId, Generation, Head};
 
 const WITNESS_LEN: usize = 16 + 8 + 4;
 
-/// Held as long as the database is open; the system releases it when the process ends, however it ends.
+/// Held while the database is open; the OS releases the lock when the process ends, even in a crash.
 #[derive(Debug)]
 pub(crate) struct FileLock {
     file: File,
 }
 
-/// The last commit that a process with this lock knows of.
+/// The last commit, as recorded in the lock file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Witness {
     pub id: FileId,
@@ -33,7 +33,7 @@ impl Witness {
         Self { id: head.id, generation: head.generation }
     }
 
-    /// The witness in a lock file, if one was written whole.
+    /// Reads the witness; `None` if absent or incomplete.
     pub(crate) fn read(lock: &File) -> Option<Self> {
         let mut bytes = [0; WITNESS_LEN];
         lock.read_exact_at(&mut bytes, 0).ok()?;
@@ -46,16 +46,16 @@ impl Witness {
         Some(Self { id: FileId(*id), generation })
     }
 
-    /// Whether commits were made to this very file that are not in it.
-    pub(crate) fn is_beyond(&self, found: &Head) -> bool {
+    /// Whether the same file, as `found`, has lost commits.
+    pub(crate) fn is_ahead_of(&self, found: &Head) -> bool {
         self.id == found.id && self.generation > found.generation
     }
 }
 
 impl FileLock {
-    /// Takes `<folder>/<name>.lock` or says who is in the way.
-    pub(crate) fn take(folder: &Path, file: DatabaseFile) -> Result<Self, StoreError> {
-        let path = folder.join(format!("{file}.lock"));
+    /// Locks `<dir>/<name>.lock`, or fails if it is in use.
+    pub(crate) fn take(dir: &Path, file: DatabaseFile) -> Result<Self, StoreError> {
+        let path = dir.join(format!("{file}.lock"));
         let io = |source: io::Error| StoreError::Io { file, action: "locking", path: path.clone(), source };
         let handle =
             OpenOptions::new().create(true).truncate(false).read(true).write(true).open(&path).map_err(io)?;
@@ -67,8 +67,8 @@ impl FileLock {
     }
 
     /// Whether some process has the lock. Creates nothing.
-    pub(crate) fn is_held(folder: &Path, file: DatabaseFile) -> bool {
-        File::open(folder.join(format!("{file}.lock")))
+    pub(crate) fn is_held(dir: &Path, file: DatabaseFile) -> bool {
+        File::open(dir.join(format!("{file}.lock")))
             .is_ok_and(|handle| matches!(handle.try_lock_shared(), Err(TryLockError::WouldBlock)))
     }
 
@@ -76,12 +76,12 @@ impl FileLock {
         &self.file
     }
 
-    /// The witness, if one was written whole.
+    /// Reads the witness, if it is intact.
     pub(crate) fn witness(&self) -> Option<Witness> {
         Witness::read(&self.file)
     }
 
-    /// Writes the witness. It proves nothing by being absent, so a failure is only a missed chance to notice damage.
+    /// Writes the witness. A failure is only logged: it merely costs a chance to detect a rollback.
     pub(crate) fn write_witness(&self, witness: Witness) {
         if let Err(error) = self.try_write_witness(witness) {
             tracing::warn!(%error, "cannot write the database's latest revision number to its lock file");
@@ -96,29 +96,29 @@ impl FileLock {
 }
 
 impl Drop for FileLock {
-    /// Closing is not enough: a child process that is just being started has a copy of the descriptor.
+    /// Unlocks explicitly, since a child process being spawned has a copy of the file descriptor.
     fn drop(&mut self) {
-        // After a failure the lock ends with the last descriptor.
+        // If this fails, the last close releases the lock.
         let _ = self.file.unlock();
     }
 }
 
-/// Makes the entries of a folder durable: a new file is lost in a power cut when only its content was synced.
-pub(crate) fn sync_folder(folder: &Path, file: DatabaseFile) -> Result<(), StoreError> {
-    File::open(folder).and_then(|handle| handle.sync_all()).map_err(|source| StoreError::Io {
+/// Syncs a directory's entries: a new file is lost in a power cut if only its content was synced.
+pub(crate) fn sync_dir(dir: &Path, file: DatabaseFile) -> Result<(), StoreError> {
+    File::open(dir).and_then(|handle| handle.sync_all()).map_err(|source| StoreError::Io {
         file,
         action: "syncing the directory",
-        path: folder.to_owned(),
+        path: dir.to_owned(),
         source,
     })
 }
 
-/// Creates the data folder if it is absent.
-pub(crate) fn create_folder(folder: &Path, file: DatabaseFile) -> Result<(), StoreError> {
-    std::fs::create_dir_all(folder).map_err(|source| StoreError::Io {
+/// Creates the data directory if missing.
+pub(crate) fn create_data_dir(dir: &Path, file: DatabaseFile) -> Result<(), StoreError> {
+    std::fs::create_dir_all(dir).map_err(|source| StoreError::Io {
         file,
         action: "creating the data directory",
-        path: folder.to_owned(),
+        path: dir.to_owned(),
         source,
     })
 }
@@ -129,8 +129,8 @@ mod tests {
 
     #[test]
     fn a_lock_ends_although_a_copy_of_its_descriptor_is_open() {
-        let folder = tempfile::tempdir().unwrap();
-        let take = || FileLock::take(folder.path(), DatabaseFile::Journal);
+        let dir = tempfile::tempdir().unwrap();
+        let take = || FileLock::take(dir.path(), DatabaseFile::Journal);
         let lock = take().unwrap();
         let _inherited = lock.file.try_clone().unwrap();
         assert!(matches!(take(), Err(StoreError::InUse { .. })));

@@ -1,4 +1,4 @@
-//! What both engines share of a migration. Each engine applies the steps itself, one commit per step.
+//! Migration code that both engines share. Each engine applies the steps itself, one commit per step.
 
 use migrations::{DatabaseFile, Lineage, Step, StepError};
 
@@ -12,7 +12,8 @@ pub(crate) fn refuse_newer(lineage: &Lineage, schema: u32) -> Result<(), StoreEr
     Ok(())
 }
 
-/// Whether a file that was found at the schema `found` is migrated when it is opened. A new file is found at 0, and only created.
+/// Returns `true` if opening migrates an existing file of schema `found`. Schema 0 is a new file, which does
+/// not count.
 pub(crate) fn is_outdated(lineage: &Lineage, found: u32) -> bool {
     (1..lineage.newest()).contains(&found)
 }

@@ -1,4 +1,5 @@
-//! Whether a database exists. A lookup that fails is an error and never means "absent", because an absent database is created anew.
+//! Whether a database exists. A lookup that fails is an error and never means "absent", because an absent
+//! database is created anew.
 
 use std::fs::Metadata;
 use std::io::{self, ErrorKind};
@@ -8,15 +9,15 @@ use crate::{DatabaseFile, StoreError};
 
 /// Whether `path` is a file, or a link to one.
 pub(crate) fn is_file(path: &Path, file: DatabaseFile) -> Result<bool, StoreError> {
-    Ok(found(path.metadata(), path, file)?.is_some_and(|found| found.is_file()))
+    Ok(metadata_if_present(path.metadata(), path, file)?.is_some_and(|found| found.is_file()))
 }
 
-/// Whether anything has this name, even a link that leads nowhere.
+/// Whether anything exists at `path`, even a dangling symlink.
 pub(crate) fn is_taken(path: &Path, file: DatabaseFile) -> Result<bool, StoreError> {
-    Ok(found(path.symlink_metadata(), path, file)?.is_some())
+    Ok(metadata_if_present(path.symlink_metadata(), path, file)?.is_some())
 }
 
-fn found(
+fn metadata_if_present(
     lookup: io::Result<Metadata>,
     path: &Path,
     file: DatabaseFile,
@@ -34,8 +35,8 @@ mod tests {
 
     #[test]
     fn a_name_that_cannot_be_looked_up_is_not_free() {
-        let folder = tempfile::tempdir().unwrap();
-        let is_taken = |name: &str| is_taken(&folder.path().join(name), DatabaseFile::History);
+        let dir = tempfile::tempdir().unwrap();
+        let is_taken = |name: &str| is_taken(&dir.path().join(name), DatabaseFile::History);
         assert!(!is_taken("history.redb").unwrap());
         assert!(matches!(is_taken(&"long".repeat(100)), Err(StoreError::Io { .. })));
     }

@@ -1,9 +1,9 @@
-//! Free space on the disk. The signing history may need the last of it, so nothing that can wait takes that.
+//! Free disk space checks. Deferrable writes must leave space for the slashing protection database.
 
 use std::fs::File;
 use std::io;
 
-/// What work that can wait leaves free.
+/// Bytes deferrable work leaves free.
 const SPARE_BYTES: u64 = 64 * 1024 * 1024;
 
 /// Fails unless the disk of `file` has `bytes` free.
@@ -16,7 +16,7 @@ pub(crate) fn require(file: &File, bytes: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// The same for work that can wait.
+/// Also needs `SPARE_BYTES` free.
 pub(crate) fn require_spare(file: &File, bytes: u64) -> io::Result<()> {
     require(file, bytes.saturating_add(SPARE_BYTES))
 }

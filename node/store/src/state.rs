@@ -1,14 +1,15 @@
-//! What readers, the writer and a recovery share of an open file. Nobody waits for the disk here.
+//! State of an open file, shared by readers, the writer and recovery. Never waits for the disk.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use crate::StoreError;
-use crate::contain::contained;
+use crate::contain::catch_panic;
 use crate::head::Head;
 
-/// How often, and how long apart, a recovery looks whether the readers of the old engine have finished: two seconds in all.
+/// How often, and at what interval, a recovery checks whether the old engine's readers have finished: two
+/// seconds in all.
 const READER_ATTEMPTS: u32 = 200;
 const READER_PAUSE: Duration = Duration::from_millis(10);
 
@@ -16,7 +17,7 @@ const READER_PAUSE: Duration = Duration::from_millis(10);
 pub(crate) struct State<E>(Mutex<Inner<E>>);
 
 struct Inner<E> {
-    /// `None` from closing it until a recovery succeeds.
+    /// `None` from `close` until recovery succeeds.
     engine: Option<Arc<E>>,
     head: Head,
     failure: Option<String>,
@@ -50,7 +51,8 @@ impl<E> State<E> {
         self.lock().head = head;
     }
 
-    /// Stops the file, and returns whether it worked until now. The first cause is kept: later ones follow from it.
+    /// Stops the file; returns `false` if already stopped. The first cause is kept: later ones follow from
+    /// it.
     pub(crate) fn stop(&self, cause: &impl ToString) -> bool {
         let mut inner = self.lock();
         let has_worked = inner.failure.is_none();
@@ -73,7 +75,7 @@ impl<E> State<E> {
             match Arc::try_unwrap(engine) {
                 Ok(unused) => {
                     // An engine that failed may panic while it closes. What it leaves is verified next.
-                    let _ = contained(file, || {
+                    let _ = catch_panic(file, || {
                         drop(unused);
                         Ok(())
                     });
@@ -87,7 +89,7 @@ impl<E> State<E> {
         Err(StoreError::Stopped { file })
     }
 
-    /// Goes on with an engine that was verified and has taken the commit `head`.
+    /// Resumes with an engine that was verified and has committed `head`.
     pub(crate) fn resume(&self, engine: E, head: Head) {
         *self.lock() = Inner { engine: Some(Arc::new(engine)), head, failure: None };
     }

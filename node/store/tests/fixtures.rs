@@ -26,7 +26,8 @@ fn expected<T: Table + PartialEq>(table: T, samples: &[samples::Sample<T>]) -> V
     rows
 }
 
-/// Opens the fixture of every schema of a file and compares every table with the samples; a table that came later is empty.
+/// Opens the fixture of every schema of a file and compares every table with the samples; a table that came
+/// later is empty.
 fn every_schema_opens<T: Table + PartialEq>(
     samples: &[samples::Sample<T>],
     since: impl Fn(T) -> u32,
@@ -35,10 +36,10 @@ fn every_schema_opens<T: Table + PartialEq>(
     let lineage = T::LINEAGE;
     assert!(lineage.newest() >= 1);
     for schema in 1..=lineage.newest() {
-        let folder = tempfile::tempdir().unwrap();
+        let dir = tempfile::tempdir().unwrap();
         let text = fs::read_to_string(fixture::path(lineage.file.name(), schema)).unwrap();
-        fixture::unpack(&text, folder.path());
-        let (found, tables) = read(folder.path()).unwrap();
+        fixture::unpack(&text, dir.path());
+        let (found, tables) = read(dir.path()).unwrap();
         assert_eq!(found, lineage.newest(), "migrated from schema {schema}");
         for (table, rows) in T::ALL.iter().zip(tables) {
             let expected = expected(*table, samples);
@@ -66,8 +67,8 @@ fn every_registry_schema_opens() {
     every_schema_opens::<RegistryTable>(
         &samples::registry(),
         |table| if table == RegistryTable::Activity { 2 } else { 1 },
-        |folder| {
-            let db = RegistryDb::open_existing(folder)?;
+        |dir| {
+            let db = RegistryDb::open_existing(dir)?;
             let tables =
                 RegistryTable::ALL.iter().map(|table| db.rows(*table, b"")).collect::<Result<_, _>>()?;
             Ok((db.schema(), tables))
@@ -80,8 +81,8 @@ fn every_journal_schema_opens() {
     every_schema_opens::<JournalTable>(
         &samples::journal(),
         |table| if table > JournalTable::Peers { 2 } else { 1 },
-        |folder| {
-            let db = JournalDb::open_existing(folder)?;
+        |dir| {
+            let db = JournalDb::open_existing(dir)?;
             let tables =
                 JournalTable::ALL.iter().map(|table| db.rows(*table, b"")).collect::<Result<_, _>>()?;
             Ok((db.schema(), tables))
@@ -91,16 +92,16 @@ fn every_journal_schema_opens() {
 
 #[test]
 fn the_archive_of_a_journal_opens() {
-    let folder = tempfile::tempdir().unwrap();
-    fixture::unpack(&fs::read_to_string(fixture::path("journal", 3)).unwrap(), folder.path());
-    let archive = JournalDb::open_existing(folder.path()).unwrap().archive();
+    let dir = tempfile::tempdir().unwrap();
+    fixture::unpack(&fs::read_to_string(fixture::path("journal", 3)).unwrap(), dir.path());
+    let archive = JournalDb::open_existing(dir.path()).unwrap().archive();
     assert_eq!(archive.rows(40).unwrap(), [samples::older_duty()]);
 }
 
 #[test]
 fn every_history_schema_opens() {
-    every_schema_opens::<HistoryTable>(&samples::history(), history_since, |folder| {
-        let db = HistoryDb::open_existing(folder)?;
+    every_schema_opens::<HistoryTable>(&samples::history(), history_since, |dir| {
+        let db = HistoryDb::open_existing(dir)?;
         let tables = HistoryTable::ALL.iter().map(|table| db.rows(*table, b"")).collect::<Result<_, _>>()?;
         Ok((db.schema(), tables))
     });

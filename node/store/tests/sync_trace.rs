@@ -1,8 +1,9 @@
 //! A durable commit of each engine, watched from outside: the sync is there, and it comes before the reply.
 //!
-//! The test starts itself once more under `strace`. The child commits and writes `acknowledged` to standard error after each
-//! commit; between two of these lines the trace must hold a finished, successful sync of the right file.
-//! A third child, which flushes sled without the remedy, proves that the trace can tell the difference.
+//! The test starts itself once more under `strace`. The child commits and writes `acknowledged` to standard
+//! error after each commit; between two of these lines the trace must hold a finished, successful sync of the
+//! right file. A third child, which flushes sled without the remedy, proves that the trace can tell the
+//! difference.
 
 #![allow(
     clippy::unwrap_used,
@@ -21,14 +22,14 @@ use store::{Batch, HistoryDb, HistoryTable, JournalDb, JournalTable, StoreError}
 
 const COMMITS: u8 = 5;
 const MODE: &str = "CAPSTAN_SYNC_TRACE_MODE";
-const FOLDER: &str = "CAPSTAN_SYNC_TRACE_FOLDER";
+const DIRECTORY: &str = "CAPSTAN_SYNC_TRACE_FOLDER";
 
 fn acknowledge() {
     std::io::stderr().write_all(b"acknowledged\n").unwrap();
 }
 
-fn commit_on_sled(folder: &Path) {
-    let db = JournalDb::open(folder).unwrap();
+fn commit_on_sled(dir: &Path) {
+    let db = JournalDb::open(dir).unwrap();
     acknowledge();
     for number in 0..COMMITS {
         let mut batch = Batch::new();
@@ -38,8 +39,8 @@ fn commit_on_sled(folder: &Path) {
     }
 }
 
-fn commit_on_redb(folder: &Path) {
-    let db = HistoryDb::open(folder).unwrap();
+fn commit_on_redb(dir: &Path) {
+    let db = HistoryDb::open(dir).unwrap();
     acknowledge();
     for number in 0..COMMITS {
         db.transact::<_, StoreError>(|transaction| {
@@ -50,8 +51,8 @@ fn commit_on_redb(folder: &Path) {
     }
 }
 
-fn commit_on_sled_without_the_remedy(folder: &Path) {
-    let db = sled::Config::new().path(folder.join("journal")).flush_every_ms(None).open().unwrap();
+fn commit_on_sled_without_the_remedy(dir: &Path) {
+    let db = sled::Config::new().path(dir.join("journal")).flush_every_ms(None).open().unwrap();
     acknowledge();
     for number in 0..COMMITS {
         db.insert([number], vec![number; 100]).unwrap();
@@ -63,12 +64,12 @@ fn commit_on_sled_without_the_remedy(folder: &Path) {
 /// Does nothing unless the tests below started it.
 #[test]
 fn child() {
-    let (Ok(mode), Ok(folder)) = (env::var(MODE), env::var(FOLDER)) else { return };
-    let folder = Path::new(&folder);
+    let (Ok(mode), Ok(dir)) = (env::var(MODE), env::var(DIRECTORY)) else { return };
+    let dir = Path::new(&dir);
     match mode.as_str() {
-        "sled" => commit_on_sled(folder),
-        "redb" => commit_on_redb(folder),
-        "plain" => commit_on_sled_without_the_remedy(folder),
+        "sled" => commit_on_sled(dir),
+        "redb" => commit_on_redb(dir),
+        "plain" => commit_on_sled_without_the_remedy(dir),
         other => panic!("unknown mode {other}"),
     }
 }
@@ -102,21 +103,21 @@ fn events(trace: &str) -> Vec<Event> {
 
 /// For each commit of the child: was `file` synced between the reply before it and its own reply?
 fn synced_before_reply(mode: &str, file: &str) -> Vec<bool> {
-    let folder = tempfile::tempdir().unwrap();
-    let output = folder.path().join("trace");
+    let dir = tempfile::tempdir().unwrap();
+    let output = dir.path().join("trace");
     let started = Command::new("strace")
         .args(["-f", "-y", "-e", "trace=fdatasync,fsync,write", "-o"])
         .arg(&output)
         .arg(env::current_exe().unwrap())
         .args(["--exact", "child", "--nocapture", "--test-threads=1"])
         .env(MODE, mode)
-        .env(FOLDER, folder.path())
+        .env(DIRECTORY, dir.path())
         .output();
     let finished = started.expect("strace is missing: run scripts/setup");
     assert!(finished.status.success(), "{}", String::from_utf8_lossy(&finished.stderr));
     let events = events(&std::fs::read_to_string(output).unwrap());
     let replies = events.split(|event| *event == Event::Acknowledged);
-    let wanted = folder.path().join(file).to_str().unwrap().to_owned();
+    let wanted = dir.path().join(file).to_str().unwrap().to_owned();
     let synced: Vec<bool> = replies.map(|between| between.contains(&Event::Synced(wanted.clone()))).collect();
     // Before the first reply the file is created; after the last one it is closed.
     synced[1..synced.len() - 1].to_vec()

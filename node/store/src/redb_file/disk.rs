@@ -1,7 +1,8 @@
-//! The disk under redb. It outlives an engine that failed, and remembers what may not have reached the disk.
+//! The storage backend of redb. It outlives a failed engine, and tracks writes that may not be on disk.
 //!
-//! A sync that fails is reported once. The system then shows the new bytes although the disk lacks them, and the next sync succeeds without
-//! writing them. An engine that is opened anew would take them for durable and build on them. So [`Disk::repeat_failed`] writes them again first.
+//! A failed sync is reported only once. Reads then return the new bytes although the disk lacks them, and the
+//! next sync succeeds without writing them. A reopened engine would treat them as durable and build on them.
+//! So [`Disk::repeat_failed`] rewrites them first.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -12,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use redb::{BackendError, StorageBackend};
 
 const PAGE: u64 = 4096;
-/// Space that is kept beyond the end of the file: the records of thousands of votes.
+/// Bytes reserved past the end of the file: room for thousands of attestations.
 const SPARE: u64 = 1 << 20;
 
 /// A handle to the disk; each engine gets a clone.
@@ -24,14 +25,14 @@ pub(super) struct Disk {
     file: Option<Arc<File>>,
 }
 
-/// Pages by number, so the size of the file bounds them.
+/// Pages that may not be on disk; bounded by file size.
 #[derive(Debug, Default)]
 struct Pending {
-    /// Written, or tried, since the last sync.
+    /// Pages written since the last sync.
     unsynced: BTreeSet<u64>,
-    /// Their sync failed: no later one vouches for them.
+    /// Pages of a failed sync; later syncs miss them.
     in_doubt: BTreeSet<u64>,
-    /// The length that the file could not be given.
+    /// Target length of a resize that failed.
     refused_len: u64,
 }
 
@@ -40,7 +41,8 @@ impl Disk {
         Self { backend: Arc::new(backend), pending: Arc::default(), file: None }
     }
 
-    /// Keeps space for the whole of this file. The engine grows it by holes, and on a full disk the first write into one would stop all signing.
+    /// Preallocates disk space for `file`. The engine grows it sparsely, and on a full disk the first write
+    /// into a hole would stop all signing.
     pub(super) fn reserving(self, file: File) -> Self {
         let disk = Self { file: Some(Arc::new(file)), ..self };
         disk.reserve(disk.backend.len().unwrap_or(0));
@@ -48,7 +50,7 @@ impl Disk {
     }
 
     fn reserve(&self, len: u64) {
-        // Only a precaution: the disk may be full already, or its file system may not know this.
+        // Best effort: the disk may be full already, or the file system may not support this.
         #[cfg(target_os = "linux")]
         if let Some(file) = &self.file {
             let _ = rustix::fs::fallocate(
@@ -60,15 +62,16 @@ impl Disk {
         }
     }
 
-    /// Repeats what the disk has refused, and changes no byte that can be read. It costs as much as the failed commit did, however large the
-    /// file is, and fails as long as that commit would. Afterwards the disk has what the file shows.
+    /// Retries the failed writes without changing any readable byte. Costs as much as the failed commit,
+    /// whatever the file's size, and fails while that commit would. On success the disk matches the page
+    /// cache.
     pub(super) fn repeat_failed(&self) -> io::Result<()> {
         let mut pending = self.pending();
         if pending.refused_len > self.backend.len()? {
             self.backend.set_len(pending.refused_len)?;
         }
         let len = self.backend.len()?;
-        // The first page in any case, so that there is a write to fail.
+        // Always write page 0, so that a broken disk is noticed.
         for page in pending.unsynced.union(&pending.in_doubt).chain(&[0]) {
             let offset = page.saturating_mul(PAGE);
             let size = len.saturating_sub(offset).min(PAGE);

@@ -1,4 +1,4 @@
-//! redb itself: verification at open, writes, reads, and its errors in our words.
+//! Wraps redb: verification at open, writes, reads, and error conversion.
 
 use migrations::{DatabaseFile, Lineage, Row, Table};
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
@@ -10,8 +10,8 @@ use crate::lock::Witness;
 use crate::migrate::{refuse_newer, step_failed};
 use crate::{StoreError, frame};
 
-/// Page cache of one file, bytes: room for the marks and the upper pages. Verifying the file fills it, and a page of votes is needed once an epoch:
-/// the system's cache serves those.
+/// Bytes of redb's cache: enough for the watermarks and upper tree pages. Verification fills it; attestation
+/// pages, needed once an epoch, come from the OS cache.
 const CACHE_BYTES: usize = 4 * 1024 * 1024;
 
 pub(super) type Bytes = &'static [u8];
@@ -20,21 +20,22 @@ pub(super) const fn definition(name: &str) -> TableDefinition<'_, Bytes, Bytes> 
     TableDefinition::new(name)
 }
 
-/// redb and which file it is.
+/// An open redb database.
 pub(super) struct Engine {
     pub(super) database: Database,
     pub(super) file: DatabaseFile,
 }
 
-/// What came of a write: the head that stands now, what the engine failed with on the way, and the caller's answer.
-pub(super) struct Written<R, E> {
+/// The outcome of a write: the current head record, any engine failure, and the result of the caller's
+/// closure.
+pub(super) struct WriteOutcome<R, E> {
     pub(super) head: Head,
     pub(super) failure: Option<String>,
     pub(super) answer: Result<R, E>,
 }
 
 impl Engine {
-    /// Opens the engine, which repairs what a crash has left, and runs its own check.
+    /// Opens redb, which recovers from any crash, and runs its integrity check.
     pub(super) fn open(disk: Disk, file: DatabaseFile) -> Result<Self, StoreError> {
         let mut database = builder().create_with_backend(disk).map_err(|error| open_failed(file, error))?;
         if !database.check_integrity().map_err(|error| open_failed(file, error))? {
@@ -46,7 +47,7 @@ impl Engine {
         Ok(Self { database, file })
     }
 
-    /// Holds every row against the head, and returns that; a new one for an empty file.
+    /// Checks all rows against the head record and returns it (a new one if empty).
     pub(super) fn verify(&self, lineage: &Lineage) -> Result<Head, StoreError> {
         let (head, tally) = self.tally()?;
         let head = match head {
@@ -59,9 +60,9 @@ impl Engine {
         Ok(head)
     }
 
-    /// Verifies the rows, and by the witness that no commit is missing, and brings the file to the newest schema; an empty file gets its first head.
-    /// Returns the head as it is now, and as it was found.
-    pub(super) fn adopt<T: Table>(
+    /// Verifies the rows, checks against the witness that no commit is missing, and migrates the file; an
+    /// empty file gets its first head record. Returns the head after and before migrating.
+    pub(super) fn verify_and_migrate<T: Table>(
         &self,
         lineage: &'static Lineage,
         witness: Option<Witness>,
@@ -87,14 +88,15 @@ impl Engine {
 
     /// Reads the head and every row once.
     fn tally(&self) -> Result<(Option<Head>, Tally), StoreError> {
-        let reader = self.database.begin_read().map_err(|error| failed(self.file, "reading", error))?;
+        let reader = self.database.begin_read().map_err(|error| engine_error(self.file, "reading", error))?;
         let (mut head, mut tally) = (None, Tally::default());
-        for handle in reader.list_tables().map_err(|error| failed(self.file, "reading", error))? {
+        for handle in reader.list_tables().map_err(|error| engine_error(self.file, "reading", error))? {
             let name = handle.name().to_owned();
-            let table =
-                reader.open_table(definition(&name)).map_err(|error| failed(self.file, "reading", error))?;
-            for row in table.iter().map_err(|error| failed(self.file, "reading", error))? {
-                let (key, bytes) = row.map_err(|error| failed(self.file, "reading", error))?;
+            let table = reader
+                .open_table(definition(&name))
+                .map_err(|error| engine_error(self.file, "reading", error))?;
+            for row in table.iter().map_err(|error| engine_error(self.file, "reading", error))? {
+                let (key, bytes) = row.map_err(|error| engine_error(self.file, "reading", error))?;
                 if name == HEAD_TABLE && key.value() == HEAD_KEY {
                     head = Some(
                         Head::unseal(self.file, bytes.value()).map_err(|error| error.in_file(self.file))?,
@@ -111,8 +113,9 @@ impl Engine {
         &self,
         head: Head,
         work: impl FnOnce(&mut Transaction<'_, T>) -> Result<R, E>,
-    ) -> Result<Written<R, E>, StoreError> {
-        let engine = self.database.begin_write().map_err(|error| failed(self.file, "writing", error))?;
+    ) -> Result<WriteOutcome<R, E>, StoreError> {
+        let engine =
+            self.database.begin_write().map_err(|error| engine_error(self.file, "writing", error))?;
         let mut transaction = Transaction::new(&engine, head);
         let answer = work(&mut transaction);
         if transaction.failure.is_some() && answer.is_ok() {
@@ -123,20 +126,21 @@ impl Engine {
             let failure = transaction.failure.take();
             drop(transaction);
             // The outcome is the same when the abort fails: nothing was committed.
-            let aborted = engine.abort().map_err(|error| failed(self.file, "writing", error).to_string());
-            return Ok(Written { head, failure: failure.or(aborted.err()), answer });
+            let aborted =
+                engine.abort().map_err(|error| engine_error(self.file, "writing", error).to_string());
+            return Ok(WriteOutcome { head, failure: failure.or(aborted.err()), answer });
         }
         transaction.write_head()?;
         let head = transaction.head;
         drop(transaction);
-        engine.commit().map_err(|error| failed(self.file, "committing", error))?;
-        Ok(Written { head, failure: None, answer })
+        engine.commit().map_err(|error| engine_error(self.file, "committing", error))?;
+        Ok(WriteOutcome { head, failure: None, answer })
     }
 
     pub(super) fn read(&self, name: &str, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let reader = self.database.begin_read().map_err(|error| failed(self.file, "reading", error))?;
+        let reader = self.database.begin_read().map_err(|error| engine_error(self.file, "reading", error))?;
         let Some(table) = self.open_for_reading(&reader, name)? else { return Ok(None) };
-        let stored = table.get(key).map_err(|error| failed(self.file, "reading", error))?;
+        let stored = table.get(key).map_err(|error| engine_error(self.file, "reading", error))?;
         stored.map(|bytes| Ok(unseal(self.file, name, key, bytes.value())?.0)).transpose()
     }
 
@@ -146,10 +150,10 @@ impl Engine {
         prefix: &[u8],
         mut visitor: impl FnMut(&[u8], &[u8]) -> Result<(), E>,
     ) -> Result<Result<(), E>, StoreError> {
-        let reader = self.database.begin_read().map_err(|error| failed(self.file, "reading", error))?;
+        let reader = self.database.begin_read().map_err(|error| engine_error(self.file, "reading", error))?;
         let Some(table) = self.open_for_reading(&reader, name)? else { return Ok(Ok(())) };
-        for row in table.range(prefix..).map_err(|error| failed(self.file, "reading", error))? {
-            let (key, bytes) = row.map_err(|error| failed(self.file, "reading", error))?;
+        for row in table.range(prefix..).map_err(|error| engine_error(self.file, "reading", error))? {
+            let (key, bytes) = row.map_err(|error| engine_error(self.file, "reading", error))?;
             if !key.value().starts_with(prefix) {
                 break;
             }
@@ -161,7 +165,7 @@ impl Engine {
         Ok(Ok(()))
     }
 
-    /// A table that nothing was written to yet does not exist in the file.
+    /// Returns `None` for a table that has never been written to.
     fn open_for_reading(
         &self,
         reader: &redb::ReadTransaction,
@@ -170,7 +174,7 @@ impl Engine {
         match reader.open_table(definition(name)) {
             Ok(table) => Ok(Some(table)),
             Err(redb::TableError::TableDoesNotExist(_)) => Ok(None),
-            Err(error) => Err(failed(self.file, "reading", error)),
+            Err(error) => Err(engine_error(self.file, "reading", error)),
         }
     }
 }
@@ -181,13 +185,13 @@ pub(super) fn builder() -> redb::Builder {
     builder
 }
 
-pub(super) fn collect(
+pub(super) fn collect_rows(
     file: DatabaseFile,
     name: &str,
     rows: redb::Range<'_, Bytes, Bytes>,
 ) -> Result<Vec<Row>, StoreError> {
     rows.map(|row| {
-        let (key, bytes) = row.map_err(|error| failed(file, "reading", error))?;
+        let (key, bytes) = row.map_err(|error| engine_error(file, "reading", error))?;
         let (value, _) = unseal(file, name, key.value(), bytes.value())?;
         Ok((key.value().to_vec(), value))
     })
@@ -206,10 +210,14 @@ pub(super) fn unseal(
 }
 
 pub(super) fn open_failed(file: DatabaseFile, error: redb::DatabaseError) -> StoreError {
-    failed(file, "opening", error)
+    engine_error(file, "opening", error)
 }
 
-pub(super) fn failed(file: DatabaseFile, action: &'static str, error: impl Into<redb::Error>) -> StoreError {
+pub(super) fn engine_error(
+    file: DatabaseFile,
+    action: &'static str,
+    error: impl Into<redb::Error>,
+) -> StoreError {
     let error = error.into();
     if let redb::Error::Corrupted(detail) = error {
         return StoreError::damaged(file, detail);

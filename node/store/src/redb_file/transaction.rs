@@ -1,4 +1,4 @@
-//! Inside a transaction: rows, and the account that is kept of them.
+//! A redb transaction, which also maintains the head's row totals.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -6,11 +6,11 @@ use std::marker::PhantomData;
 use migrations::{DatabaseFile, Row, Rows, RowsError, Table};
 use redb::ReadableTable;
 
-use super::engine::{Bytes, collect, definition, failed, unseal};
+use super::engine::{Bytes, collect_rows, definition, engine_error, unseal};
 use crate::head::{Generation, HEAD_KEY, HEAD_TABLE, Head};
 use crate::{StoreError, frame};
 
-/// What may be done inside [`RedbFile::transact`]. Reads see the transaction's own writes.
+/// Row access inside [`RedbFile::transact`]. Reads see the transaction's own writes.
 pub struct Transaction<'t, T> {
     engine: &'t redb::WriteTransaction,
     open: BTreeMap<String, redb::Table<'t, Bytes, Bytes>>,
@@ -45,7 +45,7 @@ impl<'t, T: Table> Transaction<'t, T> {
     /// Writes a row.
     ///
     /// # Errors
-    /// The engine failed, or the row that stood there is damaged.
+    /// The engine failed, or the existing row is damaged.
     pub fn put(&mut self, table: T, key: &[u8], value: &[u8]) -> Result<(), StoreError> {
         self.change(table.name(), key, Some(value))
     }
@@ -65,15 +65,19 @@ impl<'t, T: Table> Transaction<'t, T> {
     pub fn rows_between(&mut self, table: T, from: &[u8], to: &[u8]) -> Result<Vec<Row>, StoreError> {
         let name = table.name();
         let file = self.file;
-        self.noting(|this| {
+        self.recording_failure(|this| {
             let open = this.table(name)?;
-            let rows = open.range(from..to).map_err(|error| failed(file, "reading", error))?;
-            collect(file, name, rows)
+            let rows = open.range(from..to).map_err(|error| engine_error(file, "reading", error))?;
+            collect_rows(file, name, rows)
         })
     }
 
-    /// Runs an operation and remembers that the engine failed, so that the file is stopped whatever the caller does.
-    fn noting<R>(&mut self, work: impl FnOnce(&mut Self) -> Result<R, StoreError>) -> Result<R, StoreError> {
+    /// Runs an operation and records any engine failure, so that the file is stopped whatever the caller
+    /// does.
+    fn recording_failure<R>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<R, StoreError>,
+    ) -> Result<R, StoreError> {
         let answer = work(self);
         if let Err(error) = &answer {
             self.failure.get_or_insert_with(|| error.to_string());
@@ -86,7 +90,7 @@ impl<'t, T: Table> Transaction<'t, T> {
             let table = self
                 .engine
                 .open_table(definition(name))
-                .map_err(|error| failed(self.file, "opening a table", error))?;
+                .map_err(|error| engine_error(self.file, "opening a table", error))?;
             self.open.insert(name.to_owned(), table);
         }
         self.open
@@ -96,8 +100,8 @@ impl<'t, T: Table> Transaction<'t, T> {
 
     fn fetch(&mut self, name: &str, key: &[u8]) -> Result<Option<(Vec<u8>, u32)>, StoreError> {
         let file = self.file;
-        self.noting(|this| {
-            let stored = this.table(name)?.get(key).map_err(|error| failed(file, "reading", error))?;
+        self.recording_failure(|this| {
+            let stored = this.table(name)?.get(key).map_err(|error| engine_error(file, "reading", error))?;
             stored.map(|bytes| unseal(file, name, key, bytes.value())).transpose()
         })
     }
@@ -106,15 +110,15 @@ impl<'t, T: Table> Transaction<'t, T> {
         let file = self.file;
         let before = self.fetch(name, key)?.map(|(_, sum)| sum);
         let sealed = value.map(|value| frame::seal(name, key, value));
-        self.noting(|this| {
+        self.recording_failure(|this| {
             let table = this.table(name)?;
             let written = match &sealed {
                 Some((bytes, _)) => table.insert(key, bytes.as_slice()).map(|_| ()),
                 None => table.remove(key).map(|_| ()),
             };
-            written.map_err(|error| failed(file, "writing", error))
+            written.map_err(|error| engine_error(file, "writing", error))
         })?;
-        self.head.account(before, sealed.map(|(_, sum)| sum));
+        self.head.update_totals(before, sealed.map(|(_, sum)| sum));
         self.changed = true;
         Ok(())
     }
@@ -124,7 +128,7 @@ impl<'t, T: Table> Transaction<'t, T> {
         self.head = self.head.advanced();
         let (bytes, file) = (self.head.seal(), self.file);
         let written = self.table(HEAD_TABLE)?.insert(HEAD_KEY, bytes.as_slice()).map(|_| ());
-        written.map_err(|error| failed(file, "writing", error))
+        written.map_err(|error| engine_error(file, "writing", error))
     }
 }
 
@@ -135,8 +139,8 @@ impl<T: Table> Rows for Transaction<'_, T> {
 
     fn scan(&mut self, table: &str) -> Result<Vec<Row>, RowsError> {
         let file = self.file;
-        let rows = self.table(table)?.iter().map_err(|error| failed(file, "reading", error))?;
-        Ok(collect(file, table, rows)?)
+        let rows = self.table(table)?.iter().map_err(|error| engine_error(file, "reading", error))?;
+        Ok(collect_rows(file, table, rows)?)
     }
 
     fn put(&mut self, table: &str, key: &[u8], value: &[u8]) -> Result<(), RowsError> {

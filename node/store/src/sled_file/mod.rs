@@ -1,15 +1,16 @@
-//! A database file on sled 0.34, with what that engine lacks added around it.
+//! A database file on sled 0.34, plus the guarantees that sled lacks.
 //!
-//! All rows lie in sled's default tree under `table name, 0, key`, because one tree gives one atomic batch. What sled does
-//! not promise is contained here:
+//! All rows are in sled's default tree under `table name, 0, key`, because one tree gives one atomic batch.
+//! This module works around these gaps in sled:
 //!
-//! * durability: `flush` ends in `sync_file_range` on Linux, so `write_durably` calls `fdatasync` on an own
-//!   handle of `<path>/db` afterwards; the periodic flush is off, nothing is written behind the caller's back;
-//! * damaged files panic at open or roll back silently to an earlier commit: see `contain`, the account in `head` and the
-//!   witness in `lock`; [`SledFile::rolled_back_from`] tells;
-//! * a crash during an open can leave a partial snapshot or partial settings, which the next open takes for corruption: see `remove_partial_files`;
-//! * its file lock is released by a background thread some time after a close: opening waits for it, bounded, since our
-//!   own lock already proves that no other process has the file.
+//! * durability: `flush` ends in `sync_file_range` on Linux, so `write_durably` then calls `fdatasync` on its
+//!   own handle of `<path>/db`; the periodic flush is off, so nothing is written in the background;
+//! * damaged files panic at open or roll back silently to an earlier commit: see `contain`, the totals in
+//!   `head` and the witness in `lock`; [`SledFile::rolled_back_from`] reports it;
+//! * a crash during an open can leave a partial snapshot or partial settings, which the next open takes for
+//!   corruption: see `remove_partial_files`;
+//! * its file lock is released by a background thread some time after a close: opening waits for it, bounded,
+//!   since our own lock already proves that no other process has the file.
 
 pub(crate) mod compaction;
 mod journal;
@@ -29,39 +30,40 @@ use std::time::Duration;
 
 use migrations::{DatabaseFile, JournalTable, Lineage, Row, Rows, RowsError, Table};
 
-use self::recovery::Mender;
+use self::recovery::RecoveryThread;
 use crate::batch::{Batch, Changes};
-use crate::contain::contained;
+use crate::contain::catch_panic;
 use crate::head::{FileId, Generation, HEAD_KEY, HEAD_TABLE, Head, Tally};
-use crate::lock::{FileLock, Witness, create_folder, sync_folder};
+use crate::lock::{FileLock, Witness, create_data_dir, sync_dir};
 use crate::migrate::{is_outdated, refuse_newer, step_failed};
 use crate::state::State;
 use crate::{StoreError, frame, presence};
 
-/// Page cache of one file, bytes. What is read while a node runs are rows of the last slots; the registry is in memory as a whole.
+/// Size of sled's cache per file, in bytes. A running node reads only rows of recent slots; the whole
+/// registry is in memory.
 const CACHE_BYTES: u64 = 16 * 1024 * 1024;
-/// How often, and how long apart, an open waits for sled's own lock: two seconds in all.
+/// Attempts to take sled's own lock at open, and the pause between them: 2 s in all.
 const LOCK_ATTEMPTS: u32 = 200;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
 /// An open sled file whose tables are `T`. Reads may come from any thread; commits are made one at a time.
 pub struct SledFile<T> {
     shared: Arc<Shared>,
-    mending: Option<JoinHandle<()>>,
+    recovery_handle: Option<JoinHandle<()>>,
     rolled_back_from: Option<Generation>,
     was_migrated: bool,
     tables: PhantomData<fn() -> T>,
 }
 
-/// What the thread that recovers the file has too.
+/// State shared with the file's recovery thread.
 struct Shared {
     state: State<Engine>,
-    /// Held for a commit, and for a recovery.
+    /// Held during a commit or recovery.
     writing: Mutex<()>,
-    /// The rows of a failed commit as they were before it. The engine may show the new ones; readers get these.
+    /// Previous values of the rows of a failed commit. Readers get these, since sled may show the new ones.
     undo: Mutex<Arc<Changes>>,
-    /// The journal's. The registry is opened anew by its owner.
-    mender: Option<Mender>,
+    /// Journal only. The registry is reopened by its owner.
+    recovery_thread: Option<RecoveryThread>,
     /// Bytes of the log after the last compaction.
     compacted: AtomicU64,
     lineage: &'static Lineage,
@@ -71,28 +73,29 @@ struct Shared {
 }
 
 impl Shared {
-    /// Runs engine code, and stops the file if it fails. sled writes while it reads, and after a failure refuses everything until it is opened anew.
-    fn stopping<R>(&self, work: impl FnOnce() -> Result<R, StoreError>) -> Result<R, StoreError> {
-        contained(self.lineage.file, work).inspect_err(|error| {
+    /// Runs engine code, and stops the file if it fails. sled also writes during reads, and after a failure
+    /// refuses everything until it is reopened.
+    fn stop_on_error<R>(&self, work: impl FnOnce() -> Result<R, StoreError>) -> Result<R, StoreError> {
+        catch_panic(self.lineage.file, work).inspect_err(|error| {
             if self.state.stop(error)
-                && let Some(mender) = &self.mender
+                && let Some(recovery_thread) = &self.recovery_thread
             {
                 tracing::error!(%error, "the {} is not writable; duties continue, and writes resume when the disk works", self.lineage.file);
-                mender.wake();
+                recovery_thread.wake();
             }
         })
     }
 
-    /// Waits while a compaction changes the engine, and never for a recovery.
+    /// Returns the engine. Waits for a compaction, but never for a recovery.
     fn for_reading(&self) -> Result<Arc<Engine>, StoreError> {
         self.state.for_reading().or_else(|_| {
-            let _writing = self.state.failure().is_none().then(|| self.writing());
+            let _writing = self.state.failure().is_none().then(|| self.write_lock());
             self.state.for_reading()
         })
     }
 
-    /// Panics are contained inside the lock, so a poisoned one still guards a sound state.
-    fn writing(&self) -> MutexGuard<'_, ()> {
+    /// Takes the write lock. Poisoning is ignored: panics are caught inside the lock.
+    fn write_lock(&self) -> MutexGuard<'_, ()> {
         self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -108,71 +111,84 @@ impl Shared {
 impl<T> Drop for SledFile<T> {
     /// The lock is free when this returns.
     fn drop(&mut self) {
-        if let Some((mender, mending)) = self.shared.mender.as_ref().zip(self.mending.take()) {
-            mender.dismiss();
-            // A panic there has been printed.
-            let _ = mending.join();
+        if let Some((recovery_thread, recovery_handle)) =
+            self.shared.recovery_thread.as_ref().zip(self.recovery_handle.take())
+        {
+            recovery_thread.dismiss();
+            // Any panic was already printed.
+            let _ = recovery_handle.join();
         }
     }
 }
 
 impl<T: Table + Ord> SledFile<T> {
-    /// Opens `<folder>/<name>`, creating it when absent, verifies every row and brings the schema up to date.
+    /// Opens `<dir>/<name>`, creating it when absent, verifies every row and brings the schema up to date.
     ///
     /// # Errors
     /// Every variant of [`StoreError`] but `Missing`.
-    pub fn open(folder: &Path) -> Result<Self, StoreError> {
-        Self::open_with(folder, T::LINEAGE)
+    pub fn open(dir: &Path) -> Result<Self, StoreError> {
+        Self::open_with(dir, T::LINEAGE)
     }
 
     /// As [`SledFile::open`], but an absent file is an error: for commands that read.
     ///
     /// # Errors
     /// Every variant of [`StoreError`].
-    pub fn open_existing(folder: &Path) -> Result<Self, StoreError> {
-        let path = folder.join(T::LINEAGE.file.name());
+    pub fn open_existing(dir: &Path) -> Result<Self, StoreError> {
+        let path = dir.join(T::LINEAGE.file.name());
         if !presence::is_file(&path.join("db"), T::LINEAGE.file)? {
             return Err(StoreError::Missing { file: T::LINEAGE.file, path });
         }
-        Self::open(folder)
+        Self::open(dir)
     }
 
-    /// Whether some process has the file in `folder` open. Neither opens nor migrates it.
+    /// Whether some process has the database open. Neither opens nor migrates it.
     #[must_use]
-    pub fn is_in_use(folder: &Path) -> bool {
-        FileLock::is_held(folder, T::LINEAGE.file)
+    pub fn is_in_use(dir: &Path) -> bool {
+        FileLock::is_held(dir, T::LINEAGE.file)
     }
 
-    pub(crate) fn open_with(folder: &Path, lineage: &'static Lineage) -> Result<Self, StoreError> {
-        create_folder(folder, lineage.file)?;
-        let lock = FileLock::take(folder, lineage.file)?;
-        let path = folder.join(lineage.file.name());
+    pub(crate) fn open_with(dir: &Path, lineage: &'static Lineage) -> Result<Self, StoreError> {
+        create_data_dir(dir, lineage.file)?;
+        let lock = FileLock::take(dir, lineage.file)?;
+        let path = dir.join(lineage.file.name());
         let witness = if presence::is_file(&path.join("db"), lineage.file)? { lock.witness() } else { None };
         let device = Device::default();
-        let engine = contained(lineage.file, || Engine::open(&path, lineage.file, device.clone()))?;
-        sync_folder(&path, lineage.file)?;
-        sync_folder(folder, lineage.file)?;
-        let (head, found) = contained(lineage.file, || engine.adopt(lineage))?;
-        let rolled_back_from = witness.and_then(|last| went_back(last, found));
+        let engine = catch_panic(lineage.file, || Engine::open(&path, lineage.file, device.clone()))?;
+        sync_dir(&path, lineage.file)?;
+        sync_dir(dir, lineage.file)?;
+        let (head, found) = catch_panic(lineage.file, || engine.verify_and_migrate(lineage))?;
+        let rolled_back_from = witness.and_then(|last| detect_rollback(last, found));
         if let Some(last) = rolled_back_from {
             tracing::warn!(file = %lineage.file, from = last.0, to = found.generation.0,
                 "database rollback detected: the file was damaged or replaced by an older copy");
         }
         lock.write_witness(Witness::of(&head));
-        let (mender, calls) = (lineage.file == DatabaseFile::Journal).then(Mender::new).unzip();
+        let (recovery_thread, calls) =
+            (lineage.file == DatabaseFile::Journal).then(RecoveryThread::new).unzip();
         let (state, writing, undo) = (State::new(engine, head), Mutex::default(), Mutex::default());
         let compacted = AtomicU64::default();
-        let shared =
-            Arc::new(Shared { state, writing, undo, mender, compacted, lineage, path, device, lock });
-        let mending = calls.map(|calls| Mender::start(&shared, calls)).transpose().map_err(|source| {
-            StoreError::Io { file: lineage.file, action: "opening", path: shared.path.clone(), source }
-        })?;
+        let shared = Arc::new(Shared {
+            state,
+            writing,
+            undo,
+            recovery_thread,
+            compacted,
+            lineage,
+            path,
+            device,
+            lock,
+        });
+        let recovery_handle =
+            calls.map(|calls| RecoveryThread::start(&shared, calls)).transpose().map_err(|source| {
+                StoreError::Io { file: lineage.file, action: "opening", path: shared.path.clone(), source }
+            })?;
         let was_migrated = is_outdated(lineage, found.schema);
-        Ok(Self { shared, mending, rolled_back_from, was_migrated, tables: PhantomData })
+        Ok(Self { shared, recovery_handle, rolled_back_from, was_migrated, tables: PhantomData })
     }
 
-    /// The commit that this file had reached before, when it was found at an earlier one at open. Rows and head are of one
-    /// commit all the same: for the registry it means more blocks to read again, for the journal that records are lost.
+    /// If opening found the file rolled back, the generation that it had reached before. The file is still
+    /// consistent: the registry must read some blocks again, and the journal has lost records.
     #[must_use]
     pub fn rolled_back_from(&self) -> Option<Generation> {
         self.rolled_back_from
@@ -184,8 +200,8 @@ impl<T: Table + Ord> SledFile<T> {
         self.was_migrated
     }
 
-    /// Makes a batch durable, as one: after a crash all of it is there or none. Returns the generation of the commit; an
-    /// empty batch changes nothing and returns the present one.
+    /// Makes a batch durable, as one: after a crash all of it is there or none. Returns the generation of the
+    /// commit; an empty batch changes nothing and returns the present one.
     ///
     /// # Errors
     /// [`StoreError::Stopped`] after an earlier failure; otherwise what failed, and the file is stopped.
@@ -195,29 +211,31 @@ impl<T: Table + Ord> SledFile<T> {
         if shared.state.failure().is_some() {
             return Err(StoreError::Stopped { file: shared.lineage.file });
         }
-        let _writing = shared.writing();
+        let _writing = shared.write_lock();
         let (engine, head) = shared.state.for_writing()?;
         if batch.is_empty() {
             return Ok(head.generation);
         }
         let mut undo = Changes::new();
-        let written = shared.stopping(|| engine.write(head, batch.into_changes(), &mut undo));
+        let written = shared.stop_on_error(|| engine.write(head, batch.into_changes(), &mut undo));
         let next = written.inspect_err(|_| shared.set_undo(undo))?;
         shared.state.acknowledge(next);
         shared.lock.write_witness(Witness::of(&next));
         Ok(next.generation)
     }
 
-    /// Why the file takes no writes now. Never waits for the disk.
+    /// Why writes are refused, if they are. Never waits for disk.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.shared.state.failure()
     }
 
-    /// Lets a stopped file take writes again; does nothing to one that works. Blocks. The journal calls it by itself.
+    /// Makes a stopped file writable again; does nothing if it is not stopped. Blocks. The journal calls this
+    /// by itself.
     ///
-    /// Once the disk has room and takes a write, the file is opened anew under the same lock and verified as at a start. It must have every commit
-    /// that was acknowledged, and take one more, which takes back the commit that failed.
+    /// Once the disk has room and accepts a write, the file is reopened under the same lock and verified as
+    /// at startup. It must have every acknowledged commit, and accept one more, which undoes the failed
+    /// commit.
     ///
     /// # Errors
     /// The file stays stopped. [`StoreError::may_pass`] tells whether to try again.
@@ -225,10 +243,11 @@ impl<T: Table + Ord> SledFile<T> {
         self.shared.recover()
     }
 
-    /// Writes the file anew if it has many times the bytes of its rows, and returns whether it did. Commits wait meanwhile.
+    /// Compacts the file if it is many times larger than its rows, and returns whether it did. Commits wait
+    /// meanwhile.
     ///
     /// # Errors
-    /// The disk refuses, or is nearly full. No row is lost then.
+    /// The disk fails or is nearly full. No row is lost then.
     pub fn compact_if_sparse(&self) -> Result<bool, StoreError> {
         self.shared.compact_if_sparse()
     }
@@ -245,10 +264,11 @@ impl<T: Table + Ord> SledFile<T> {
         {
             return Ok(before.clone());
         }
-        self.shared.stopping(|| Ok(engine.get(table.name(), key)?.map(|(value, _)| value)))
+        self.shared.stop_on_error(|| Ok(engine.get(table.name(), key)?.map(|(value, _)| value)))
     }
 
-    /// Calls `visitor` with key and value of every row of `table` whose key starts with `prefix`, in key order.
+    /// Calls `visitor` with key and value of every row of `table` whose key starts with `prefix`, in key
+    /// order.
     ///
     /// # Errors
     /// As [`SledFile::get`], or what `visitor` returns, which ends the visit.
@@ -263,7 +283,7 @@ impl<T: Table + Ord> SledFile<T> {
         let mut undone = undone.map(|((_, key), before)| (key, before)).peekable();
         let mut rows = engine.db.scan_prefix(full_key(name, prefix));
         loop {
-            let next = self.shared.stopping(|| engine.open_next(rows.next()))?;
+            let next = self.shared.stop_on_error(|| engine.decode_next(rows.next()))?;
             let mut is_undone = false;
             while let Some((key, before)) =
                 undone.next_if(|(key, _)| next.as_ref().is_none_or(|row| **key <= row.key))
@@ -271,7 +291,7 @@ impl<T: Table + Ord> SledFile<T> {
                 is_undone = next.as_ref().is_some_and(|row| row.key == *key);
                 before.iter().try_for_each(|value| visitor(key, value))?;
             }
-            let Some(OpenRow { key, value, .. }) = next else { return Ok(()) };
+            let Some(VerifiedRow { key, value, .. }) = next else { return Ok(()) };
             if !is_undone {
                 visitor(&key, &value)?;
             }
@@ -283,17 +303,18 @@ impl<T: Table + Ord> SledFile<T> {
     /// # Errors
     /// As [`SledFile::get`], and while the file is stopped.
     pub fn visit_back(&self, table: T, mut visitor: impl FnMut(&[u8]) -> bool) -> Result<(), StoreError> {
-        // No commit fails meanwhile, whose rows would have to be hidden.
-        let _writing = self.shared.writing();
+        // Block commits: a failed one's rows would have to be hidden.
+        let _writing = self.shared.write_lock();
         let (engine, _) = self.shared.state.for_writing()?;
         let mut rows = engine.db.scan_prefix(full_key(table.name(), &[]));
-        while let Some(row) = self.shared.stopping(|| engine.open_next(rows.next_back()))?
+        while let Some(row) = self.shared.stop_on_error(|| engine.decode_next(rows.next_back()))?
             && visitor(&row.value)
         {}
         Ok(())
     }
 
-    /// All rows of `table` whose key starts with `prefix`, in key order. For tables that are known to be small.
+    /// All rows of `table` whose key starts with `prefix`, in key order. For tables that are known to be
+    /// small.
     ///
     /// # Errors
     /// As [`SledFile::get`].
@@ -324,7 +345,7 @@ impl<T: Table + Ord> SledFile<T> {
         self.shared.state.head().schema
     }
 
-    /// Puts bytes in the place of a row past checksum and account, as damage would.
+    /// Overwrites a row, bypassing checksum and totals, to simulate damage.
     #[cfg(test)]
     pub(crate) fn write_raw(&self, table: &str, key: &[u8], bytes: &[u8]) {
         let engine = self.shared.state.for_reading().unwrap();
@@ -364,30 +385,30 @@ impl Device {
     }
 }
 
-/// sled and the handle that makes its log durable.
+/// A sled database, and a handle to sync its log.
 struct Engine {
     db: sled::Db,
     log: File,
-    /// Of all keys and values: counted when the file is verified, and kept up by writes.
+    /// Total size of keys and values: counted during verification, updated by writes.
     bytes: AtomicU64,
-    /// Those of the journal's duty records among them.
+    /// The part of `bytes` that is duty records.
     duty_bytes: AtomicU64,
     device: Device,
     path: PathBuf,
     file: DatabaseFile,
 }
 
-/// A row whose checksum was right.
-struct OpenRow {
+/// A row that passed its checksum.
+struct VerifiedRow {
     key: Vec<u8>,
     value: Vec<u8>,
     sum: u32,
 }
 
-/// The generation of the witness when the file found is older. A file of another identity was put there on purpose; one
-/// without any commit (generation 0) in a place where commits were made has lost them.
-fn went_back(last: Witness, found: Head) -> Option<Generation> {
-    (last.is_beyond(&found) || found.generation == Generation(0)).then_some(last.generation)
+/// Returns the witness's generation if the file was rolled back. A file with another id was put there on
+/// purpose, but one without any commit (generation 0) has lost the witnessed commits.
+fn detect_rollback(last: Witness, found: Head) -> Option<Generation> {
+    (last.is_ahead_of(&found) || found.generation == Generation(0)).then_some(last.generation)
 }
 
 fn full_key(table: &str, key: &[u8]) -> Vec<u8> {
@@ -406,10 +427,12 @@ fn is_lock_error(error: &sled::Error) -> bool {
     matches!(error, sled::Error::Io(cause) if cause.to_string().contains("could not acquire lock"))
 }
 
-/// At every open sled writes a snapshot of its page table to `snap.<position>.generating` and renames it. It does not skip that name when it
-/// looks for the newest snapshot. Nothing is lost with such a file: the snapshot before it is removed only after the rename, and the log has the rest.
+/// At every open sled writes a snapshot of its page table to `snap.<position>.generating` and renames it. It
+/// does not skip that name when it looks for the newest snapshot. Nothing is lost with such a file: the
+/// snapshot before it is removed only after the rename, and the log has the rest.
 ///
-/// sled writes its settings (`conf`) in two steps, and before it makes the log (`db`). Without a log they may be partial, and describe nothing.
+/// sled writes its settings (`conf`) in two steps, and before it makes the log (`db`). Without a log they may
+/// be partial, and describe nothing.
 fn remove_partial_files(path: &Path) -> io::Result<()> {
     if !path.is_dir() {
         return Ok(());
@@ -438,7 +461,7 @@ impl Engine {
                     attempt += 1;
                     thread::sleep(LOCK_PAUSE);
                 }
-                Err(error) => return Err(failed(file, "opening", error)),
+                Err(error) => return Err(engine_error(file, "opening", error)),
             }
         };
         let log_path = path.join("db");
@@ -452,7 +475,7 @@ impl Engine {
         Ok(Self { db, log, bytes, duty_bytes, device, path: path.to_owned(), file })
     }
 
-    /// Holds every row against the head, and returns that; a new one for an empty file.
+    /// Checks all rows against the head record and returns it (a new one if empty).
     fn verify(&self, lineage: &Lineage) -> Result<Head, StoreError> {
         let head = match self.head()? {
             Some(head) => head,
@@ -464,9 +487,9 @@ impl Engine {
         Ok(head)
     }
 
-    /// Verifies the file and brings it to the newest schema; an empty file gets its first head. Returns the head that stands
-    /// now and the one that was found.
-    fn adopt(&self, lineage: &'static Lineage) -> Result<(Head, Head), StoreError> {
+    /// Verifies and migrates the file; an empty file gets its first head record. Returns the head after and
+    /// before migrating.
+    fn verify_and_migrate(&self, lineage: &'static Lineage) -> Result<(Head, Head), StoreError> {
         let mut head = self.verify(lineage)?;
         let found = head;
         for step in lineage.after(head.schema) {
@@ -481,8 +504,10 @@ impl Engine {
     }
 
     fn head(&self) -> Result<Option<Head>, StoreError> {
-        let stored =
-            self.db.get(full_key(HEAD_TABLE, HEAD_KEY)).map_err(|error| self.failed("reading", error))?;
+        let stored = self
+            .db
+            .get(full_key(HEAD_TABLE, HEAD_KEY))
+            .map_err(|error| self.engine_error("reading", error))?;
         stored
             .map(|bytes| Head::unseal(self.file, &bytes).map_err(|error| error.in_file(self.file)))
             .transpose()
@@ -494,9 +519,9 @@ impl Engine {
         let duties = full_key(JournalTable::Duties.name(), &[]);
         let (mut tally, mut size, mut of_duties) = (Tally::default(), 0_u64, 0_u64);
         for row in self.db.iter() {
-            let (full, bytes) = row.map_err(|error| self.failed("reading", error))?;
+            let (full, bytes) = row.map_err(|error| self.engine_error("reading", error))?;
             if full != head_key {
-                let row = self.open_row(&full, &bytes)?;
+                let row = self.decode_row(&full, &bytes)?;
                 tally.add(row.sum);
                 let length = row_bytes(&row.key, Some(&row.value));
                 size = size.saturating_add(length);
@@ -510,15 +535,15 @@ impl Engine {
         Ok(tally)
     }
 
-    fn open_next(
+    fn decode_next(
         &self,
         next: Option<sled::Result<(sled::IVec, sled::IVec)>>,
-    ) -> Result<Option<OpenRow>, StoreError> {
-        let next = next.transpose().map_err(|error| self.failed("reading", error))?;
-        next.map(|(full, bytes)| self.open_row(&full, &bytes)).transpose()
+    ) -> Result<Option<VerifiedRow>, StoreError> {
+        let next = next.transpose().map_err(|error| self.engine_error("reading", error))?;
+        next.map(|(full, bytes)| self.decode_row(&full, &bytes)).transpose()
     }
 
-    fn open_row(&self, full: &[u8], bytes: &[u8]) -> Result<OpenRow, StoreError> {
+    fn decode_row(&self, full: &[u8], bytes: &[u8]) -> Result<VerifiedRow, StoreError> {
         let split = full.iter().position(|byte| *byte == 0);
         let parts = split.and_then(|at| full.split_at_checked(at));
         let (table, rest) = parts.ok_or_else(|| self.damaged("a row belongs to no table"))?;
@@ -526,35 +551,38 @@ impl Engine {
         let key = rest.get(1..).unwrap_or_default();
         let (value, sum) = frame::unseal(name, key, bytes)
             .ok_or_else(|| self.damaged(format!("a row of table `{name}` fails its checksum")))?;
-        let value = if self.packs(name) { packing::unpack(value) } else { Some(value.to_vec()) };
+        let value = if self.is_packed(name) { packing::unpack(value) } else { Some(value.to_vec()) };
         let value =
             value.ok_or_else(|| self.damaged(format!("a row of table `{name}` cannot be decompressed")))?;
-        Ok(OpenRow { key: key.to_vec(), value, sum })
+        Ok(VerifiedRow { key: key.to_vec(), value, sum })
     }
 
-    fn packs(&self, table: &str) -> bool {
+    fn is_packed(&self, table: &str) -> bool {
         self.file == DatabaseFile::Journal && table == JournalTable::Duties.name()
     }
 
     fn get(&self, table: &str, key: &[u8]) -> Result<Option<(Vec<u8>, u32)>, StoreError> {
         let full = full_key(table, key);
-        let stored = self.db.get(&full).map_err(|error| self.failed("reading", error))?;
-        stored.map(|bytes| self.open_row(&full, &bytes).map(|row| (row.value, row.sum))).transpose()
+        let stored = self.db.get(&full).map_err(|error| self.engine_error("reading", error))?;
+        stored.map(|bytes| self.decode_row(&full, &bytes).map(|row| (row.value, row.sum))).transpose()
     }
 
-    /// Writes changes and the head that accounts for them, durably. Returns the new head; `undo` gets the rows as they were.
+    /// Durably writes the changes and the updated head record, and returns that head. `undo` receives the
+    /// rows' old values.
     fn write(&self, head: Head, changes: Changes, undo: &mut Changes) -> Result<Head, StoreError> {
         let mut head = head.advanced();
         let mut batch = sled::Batch::default();
         for ((table, key), value) in changes {
             let (old, before) = self.get(&table, &key)?.unzip();
-            for bytes in std::iter::once(&self.bytes).chain(self.packs(&table).then_some(&self.duty_bytes)) {
+            for bytes in
+                std::iter::once(&self.bytes).chain(self.is_packed(&table).then_some(&self.duty_bytes))
+            {
                 bytes.fetch_add(row_bytes(&key, value.as_deref()), Ordering::Relaxed);
                 bytes.fetch_sub(row_bytes(&key, old.as_deref()), Ordering::Relaxed);
             }
-            let value = value.map(|value| if self.packs(&table) { packing::pack(&value) } else { value });
+            let value = value.map(|value| if self.is_packed(&table) { packing::pack(&value) } else { value });
             let sealed = value.map(|value| frame::seal(&table, &key, &value));
-            head.account(before, sealed.as_ref().map(|(_, sum)| *sum));
+            head.update_totals(before, sealed.as_ref().map(|(_, sum)| *sum));
             match sealed {
                 Some((bytes, _)) => batch.insert(full_key(&table, &key), bytes),
                 None => batch.remove(full_key(&table, &key)),
@@ -566,10 +594,11 @@ impl Engine {
         Ok(head)
     }
 
-    /// The only place where a sled file in use is written: batch, flush, `fdatasync`, and only then the return.
+    /// The only place where a sled file in use is written: batch, flush, `fdatasync`, and only then the
+    /// return.
     fn write_durably(&self, batch: sled::Batch) -> Result<(), StoreError> {
-        self.db.apply_batch(batch).map_err(|error| self.failed("writing", error))?;
-        self.db.flush().map_err(|error| self.failed("flushing", error))?;
+        self.db.apply_batch(batch).map_err(|error| self.engine_error("writing", error))?;
+        self.db.flush().map_err(|error| self.engine_error("flushing", error))?;
         self.device.sync(&self.log).map_err(|source| StoreError::Io {
             file: self.file,
             action: "syncing",
@@ -578,8 +607,8 @@ impl Engine {
         })
     }
 
-    fn failed(&self, action: &'static str, error: sled::Error) -> StoreError {
-        failed(self.file, action, error)
+    fn engine_error(&self, action: &'static str, error: sled::Error) -> StoreError {
+        engine_error(self.file, action, error)
     }
 
     fn damaged(&self, detail: impl Into<String>) -> StoreError {
@@ -587,14 +616,14 @@ impl Engine {
     }
 }
 
-fn failed(file: DatabaseFile, action: &'static str, error: sled::Error) -> StoreError {
+fn engine_error(file: DatabaseFile, action: &'static str, error: sled::Error) -> StoreError {
     if matches!(error, sled::Error::Corruption { .. }) {
         return StoreError::damaged(file, error.to_string());
     }
     StoreError::Engine { file, action, source: Box::new(error) }
 }
 
-/// The rows a schema step sees: the file, and over it what the step changed so far.
+/// A schema step's view of the rows: the file, overlaid with the step's changes.
 struct Overlay<'a> {
     engine: &'a Engine,
     changes: Changes,
@@ -611,8 +640,8 @@ impl Rows for Overlay<'_> {
     fn scan(&mut self, table: &str) -> Result<Vec<Row>, RowsError> {
         let mut rows = std::collections::BTreeMap::new();
         for row in self.engine.db.scan_prefix(full_key(table, &[])) {
-            let (full, bytes) = row.map_err(|error| self.engine.failed("reading", error))?;
-            let OpenRow { key, value, .. } = self.engine.open_row(&full, &bytes)?;
+            let (full, bytes) = row.map_err(|error| self.engine.engine_error("reading", error))?;
+            let VerifiedRow { key, value, .. } = self.engine.decode_row(&full, &bytes)?;
             rows.insert(key, value);
         }
         for ((_, key), change) in self.changes.iter().filter(|((name, _), _)| name == table) {

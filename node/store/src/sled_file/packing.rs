@@ -1,16 +1,17 @@
-//! Packs the journal's duty records. The engine writes each row about ten times in its life, and most of a record is the same in all.
+//! Compresses the journal's duty records. sled rewrites each row about ten times, and records are mostly
+//! identical text.
 //!
-//! A packed value is [`MARK`] and then pieces. A byte `n` below 128 stands before `n + 1` bytes as they are. Any other stands for `n - 124` bytes
-//! of [`COMMON`], and the next two, little-endian, say where they begin.
+//! A packed value is [`PACKED_TAG`] followed by pieces. A byte `n` below 128 precedes `n + 1` literal bytes.
+//! Any other stands for `n - 124` bytes of [`COMMON`], whose offset is in the next two bytes, little-endian.
 
 use std::sync::LazyLock;
 
-/// No JSON begins with it, so the rows of earlier schemas are told apart.
-const MARK: u8 = 0xff;
+/// First byte of a packed value. Older, JSON rows never start with it.
+const PACKED_TAG: u8 = 0xff;
 const REPEAT: u8 = 128;
 const SHORTEST: usize = 4;
 const LONGEST: usize = SHORTEST + 127;
-/// Part of the stored format: it never changes. What a record has beyond it only takes more room.
+/// The compression dictionary. Part of the stored format: never change it. Other text stays raw.
 const COMMON: &str = concat!(
     r#"{"slot":1,"epoch":1,"role":"aggregator","validator_index":1,"committee_index":1,"outcome":"not_selected","reason":null,"#,
     r#""outcome":"submitted","reason":null,"room":null,"round":1,"leader":1,"start_cause":"head_event","head_event_unix_micros":17,"#,
@@ -25,8 +26,8 @@ const COMMON: &str = concat!(
     r#""included":null,"warnings":[]}"#,
 );
 
-/// The places in [`COMMON`] where four bytes stand, with those bytes, sorted.
-static PLACES: LazyLock<Vec<([u8; SHORTEST], usize)>> = LazyLock::new(|| {
+/// Every four-byte window of [`COMMON`] with its offset, sorted.
+static WINDOWS: LazyLock<Vec<([u8; SHORTEST], usize)>> = LazyLock::new(|| {
     let starts = COMMON.as_bytes().windows(SHORTEST).filter_map(|start| start.try_into().ok());
     let mut places: Vec<_> = starts.zip(0..).collect();
     places.sort_unstable();
@@ -34,7 +35,7 @@ static PLACES: LazyLock<Vec<([u8; SHORTEST], usize)>> = LazyLock::new(|| {
 });
 
 pub(super) fn pack(value: &[u8]) -> Vec<u8> {
-    let (mut packed, mut plain, mut at) = (vec![MARK], 0, 0);
+    let (mut packed, mut plain, mut at) = (vec![PACKED_TAG], 0, 0);
     let put_plain = |packed: &mut Vec<u8>, bytes: &[u8]| {
         for piece in bytes.chunks(REPEAT.into()) {
             packed.push(u8::try_from(piece.len() - 1).unwrap_or_default());
@@ -42,7 +43,7 @@ pub(super) fn pack(value: &[u8]) -> Vec<u8> {
         }
     };
     while at < value.len() {
-        let Some((length, piece)) = repetition(&value[at..]) else {
+        let Some((length, piece)) = longest_match(&value[at..]) else {
             at += 1;
             continue;
         };
@@ -55,12 +56,12 @@ pub(super) fn pack(value: &[u8]) -> Vec<u8> {
     packed
 }
 
-/// The longest part of [`COMMON`] that `rest` begins with: its length, and the piece for it.
-fn repetition(rest: &[u8]) -> Option<(usize, [u8; 3])> {
-    // Such parts begin with a separator, and the digits between them are most of a record.
+/// Finds the longest prefix of `rest` in [`COMMON`]; returns its length and encoding.
+fn longest_match(rest: &[u8]) -> Option<(usize, [u8; 3])> {
+    // Matches begin with a separator, so skip digits, which make up most of a record.
     let start = rest.first_chunk::<SHORTEST>().filter(|start| !start[0].is_ascii_alphanumeric())?;
-    let first = PLACES.partition_point(|(bytes, _)| bytes < start);
-    let places = PLACES.get(first..)?.iter().take_while(|(bytes, _)| bytes == start);
+    let first = WINDOWS.partition_point(|(bytes, _)| bytes < start);
+    let places = WINDOWS.get(first..)?.iter().take_while(|(bytes, _)| bytes == start);
     let length = |place: usize| {
         COMMON.as_bytes()[place..].iter().zip(rest).take(LONGEST).take_while(|(a, b)| a == b).count()
     };
@@ -69,9 +70,9 @@ fn repetition(rest: &[u8]) -> Option<(usize, [u8; 3])> {
     Some((length, [REPEAT + u8::try_from(length - SHORTEST).ok()?, low, high]))
 }
 
-/// `None` if it is marked as packed, and is not.
+/// Decompresses a value; `None` if malformed.
 pub(super) fn unpack(stored: &[u8]) -> Option<Vec<u8>> {
-    let Some(mut pieces) = stored.strip_prefix(&[MARK]) else { return Some(stored.to_vec()) };
+    let Some(mut pieces) = stored.strip_prefix(&[PACKED_TAG]) else { return Some(stored.to_vec()) };
     let mut value = Vec::new();
     while let Some(&kind) = pieces.split_off_first() {
         let bytes = match kind.checked_sub(REPEAT) {
@@ -99,7 +100,7 @@ mod tests {
     fn any_value_reads_back_and_a_record_takes_less_than_a_third() {
         let noise: Vec<u8> = (0..1000).map(|_| rand::random()).collect();
         let long = RECORD.repeat(400);
-        for value in [&[][..], &[MARK], &noise, long.as_bytes(), COMMON.as_bytes(), RECORD.as_bytes()] {
+        for value in [&[][..], &[PACKED_TAG], &noise, long.as_bytes(), COMMON.as_bytes(), RECORD.as_bytes()] {
             assert_eq!(unpack(&pack(value)).unwrap(), value);
         }
         assert!(pack(RECORD.as_bytes()).len() < RECORD.len() / 3);
@@ -108,7 +109,7 @@ mod tests {
     #[test]
     fn a_row_of_an_earlier_schema_is_as_it_is_and_broken_pieces_are_none() {
         assert_eq!(unpack(RECORD.as_bytes()).unwrap(), RECORD.as_bytes());
-        for broken in [&[MARK, 1, 0][..], &[MARK, REPEAT, 0], &[MARK, REPEAT, 255, 255]] {
+        for broken in [&[PACKED_TAG, 1, 0][..], &[PACKED_TAG, REPEAT, 0], &[PACKED_TAG, REPEAT, 255, 255]] {
             assert_eq!(unpack(broken), None, "{broken:?}");
         }
     }

@@ -1,7 +1,8 @@
-//! The way back for a sled file that is stopped. The journal takes it by itself, on a thread, so that no writer waits for it.
+//! Recovers a sled file after an I/O failure. The journal does so by itself, on a thread, so that no writer
+//! waits.
 //!
-//! A commit that failed is taken back, whether it reached the disk or not. So whoever holds a state in memory, as the event log does with its
-//! last sequence number, finds the file as it was acknowledged.
+//! A failed commit is undone, whether it reached the disk or not. So state held in memory, such as the event
+//! log's last sequence number, still matches the file as last acknowledged.
 
 use std::fs::File;
 use std::io;
@@ -12,39 +13,40 @@ use std::time::{Duration, Instant};
 
 use super::{Engine, Shared};
 use crate::batch::Changes;
-use crate::contain::contained;
+use crate::contain::catch_panic;
 use crate::head::Head;
 use crate::lock::Witness;
 use crate::{StoreError, page_cache, presence, room};
 
-/// Between two looks at the disk.
+/// Pause between disk probes.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Opening reads every row. After each one that fails, or helps only briefly, the pause before the next doubles, up to this.
+/// Upper limit of the retry pause, which doubles after each failed or short-lived recovery: reopening reads
+/// every row.
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
-/// The same for a file that was found damaged. It is looked at again, since a bad disk can make a sound file seem so.
+/// Retry pause for a file found damaged. It is retried because a bad disk can make a sound file seem damaged.
 const PAUSE_AFTER_DAMAGE: Duration = Duration::from_secs(600);
-/// What opening needs of the disk: sled writes a summary and may begin new segments of 512 KiB.
+/// Free bytes needed to open: sled writes a snapshot and may start new 512 KiB segments.
 pub(super) const ROOM_BYTES: u64 = 2 * 1024 * 1024;
 
 impl Shared {
     pub(super) fn recover(&self) -> Result<(), StoreError> {
-        let _writing = self.writing();
+        let _writing = self.write_lock();
         if self.state.failure().is_none() {
             return Ok(());
         }
         let known = self.state.head();
-        let reopened = self.probe().and_then(|()| contained(known.file, || self.reopen(known)));
+        let reopened = self.probe().and_then(|()| catch_panic(known.file, || self.reopen(known)));
         let (engine, head) = reopened.inspect_err(|error| self.state.stay_stopped(error))?;
         self.lock.write_witness(Witness::of(&head));
         self.set_undo(Changes::new());
         self.state.resume(engine, head);
-        if self.mender.is_some() {
+        if self.recovery_thread.is_some() {
             tracing::info!("the {} is writable again", known.file);
         }
         Ok(())
     }
 
-    /// Whether the disk has room and takes a write. It uses no room itself: the signing history may need the last of it.
+    /// Checks that the disk has room and is writable. Uses no space, which slashing protection may need.
     fn probe(&self) -> Result<(), StoreError> {
         let head = self.state.head();
         let probe = || {
@@ -67,43 +69,43 @@ impl Shared {
         }
         self.state.close()?;
         File::open(&log)
-            .and_then(|log| self.device.sync(&log).map(|()| page_cache::forget(&log)))
+            .and_then(|log| self.device.sync(&log).map(|()| page_cache::drop_cached(&log)))
             .map_err(|source| StoreError::Io { file, action: "syncing", path: log, source })?;
         let engine = Engine::open(&self.path, file, self.device.clone())?;
-        crate::lock::sync_folder(&self.path, file)?;
+        crate::lock::sync_dir(&self.path, file)?;
         let found = engine.verify(self.lineage)?;
-        found.require_all_of(&known)?;
+        found.require_not_older(&known)?;
         let head = engine.write(found, Changes::clone(&self.undo()), &mut Changes::new())?;
         Ok((engine, head))
     }
 }
 
 /// The thread that recovers a file whenever it stops.
-pub(super) struct Mender {
-    wake: SyncSender<Call>,
+pub(super) struct RecoveryThread {
+    wake: SyncSender<RecoverySignal>,
 }
 
-/// What the thread is told.
-pub(super) enum Call {
+/// A message to the thread.
+pub(super) enum RecoverySignal {
     Stopped,
     Closing,
 }
 
-impl Mender {
-    /// The handle, and what [`Mender::start`] needs.
-    pub(super) fn new() -> (Self, Receiver<Call>) {
+impl RecoveryThread {
+    /// The handle, and [`Self::start`]'s receiver.
+    pub(super) fn new() -> (Self, Receiver<RecoverySignal>) {
         let (wake, calls) = sync_channel(1);
         (Self { wake }, calls)
     }
 
-    pub(super) fn start(shared: &Arc<Shared>, calls: Receiver<Call>) -> io::Result<JoinHandle<()>> {
+    pub(super) fn start(shared: &Arc<Shared>, calls: Receiver<RecoverySignal>) -> io::Result<JoinHandle<()>> {
         let shared = Arc::downgrade(shared);
         thread::Builder::new().name("journal-mender".to_owned()).spawn(move || {
             let (mut pause, mut mended) = (PAUSE, None::<Instant>);
-            while matches!(calls.recv(), Ok(Call::Stopped)) {
+            while matches!(calls.recv(), Ok(RecoverySignal::Stopped)) {
                 let is_relapse = mended.is_some_and(|at| at.elapsed() < LONGEST_PAUSE);
-                pause = if is_relapse { longer(pause) } else { PAUSE };
-                if !mend(&shared, &calls, pause) {
+                pause = if is_relapse { doubled_pause(pause) } else { PAUSE };
+                if !retry_recovery(&shared, &calls, pause) {
                     break;
                 }
                 mended = Some(Instant::now());
@@ -112,27 +114,27 @@ impl Mender {
     }
 
     pub(super) fn wake(&self) {
-        // A call that waits serves this one too.
-        let _ = self.wake.try_send(Call::Stopped);
+        // If full, a wake-up is already queued.
+        let _ = self.wake.try_send(RecoverySignal::Stopped);
     }
 
     pub(super) fn dismiss(&self) {
         // It fails if the thread has ended.
-        let _ = self.wake.send(Call::Closing);
+        let _ = self.wake.send(RecoverySignal::Closing);
     }
 }
 
-/// Tries until the file works. False if it is closed meanwhile.
-fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>, mut pause: Duration) -> bool {
+/// Retries until the file works; `false` if it closes first.
+fn retry_recovery(shared: &Weak<Shared>, calls: &Receiver<RecoverySignal>, mut pause: Duration) -> bool {
     let mut is_reported = false;
-    while waits(calls, pause) {
+    while sleep_unless_closed(calls, pause) {
         let Some(shared) = shared.upgrade() else { break };
         if shared.probe().is_err() {
             continue;
         }
         match shared.recover() {
             Ok(()) => return true,
-            Err(error) if error.may_pass() => pause = longer(pause),
+            Err(error) if error.may_pass() => pause = doubled_pause(pause),
             Err(error) => {
                 if !std::mem::replace(&mut is_reported, true) {
                     tracing::error!(%error, "the {} cannot recover automatically; duties continue", shared.lineage.file);
@@ -144,17 +146,17 @@ fn mend(shared: &Weak<Shared>, calls: &Receiver<Call>, mut pause: Duration) -> b
     false
 }
 
-fn longer(pause: Duration) -> Duration {
+fn doubled_pause(pause: Duration) -> Duration {
     pause.saturating_mul(2).min(LONGEST_PAUSE)
 }
 
-/// Lets `pause` pass. False if the file is closed meanwhile.
-fn waits(calls: &Receiver<Call>, pause: Duration) -> bool {
+/// Waits for `pause`; `false` if the file closes first.
+fn sleep_unless_closed(calls: &Receiver<RecoverySignal>, pause: Duration) -> bool {
     let began = Instant::now();
     loop {
         match calls.recv_timeout(pause.saturating_sub(began.elapsed())) {
-            Ok(Call::Stopped) => {}
-            Ok(Call::Closing) => return false,
+            Ok(RecoverySignal::Stopped) => {}
+            Ok(RecoverySignal::Closing) => return false,
             Err(ended) => return ended == std::sync::mpsc::RecvTimeoutError::Timeout,
         }
     }

@@ -21,24 +21,24 @@ fn expected_states() -> Vec<Vec<Row>> {
     states
 }
 
-fn write_registry(folder: &Path) {
-    let db = RegistryDb::open(folder).unwrap();
+fn write_registry(dir: &Path) {
+    let db = RegistryDb::open(dir).unwrap();
     for number in 0..COMMITS {
         let mut batch = Batch::new();
         batch.put(RegistryTable::Validators, [number], vec![number; 300]);
         db.commit(batch).unwrap();
     }
     drop(db);
-    wait_until_closed(folder);
+    wait_until_closed(dir);
 }
 
 /// sled closes its file from a background thread: blocks until it has.
-fn wait_until_closed(folder: &Path) {
-    fs::File::open(folder.join("registry/db")).unwrap().lock().unwrap();
+fn wait_until_closed(dir: &Path) {
+    fs::File::open(dir.join("registry/db")).unwrap().lock().unwrap();
 }
 
-fn write_history(folder: &Path) {
-    let db = HistoryDb::open(folder).unwrap();
+fn write_history(dir: &Path) {
+    let db = HistoryDb::open(dir).unwrap();
     for number in 0..COMMITS {
         db.transact::<_, StoreError>(|transaction| {
             transaction.put(HistoryTable::Marks, &[number], &vec![number; 300])
@@ -47,12 +47,12 @@ fn write_history(folder: &Path) {
     }
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+fn copy_dir(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
         let target = to.join(entry.file_name());
         if entry.file_type().unwrap().is_dir() {
-            copy_folder(&entry.path(), &target);
+            copy_dir(&entry.path(), &target);
         } else {
             fs::copy(entry.path(), target).unwrap();
         }
@@ -89,8 +89,8 @@ enum Found {
     Error(StoreError),
 }
 
-/// Damages a copy of `whole` at each offset. What opens must be a committed state, and an earlier one must not go
-/// unnoticed. Returns how many damages were noticed.
+/// Damages a copy of `whole` at each offset. What opens must be a committed state, and an earlier one must
+/// not go unnoticed. Returns how many damages were noticed.
 fn try_damage(whole: &Path, file: &str, read: impl Fn(&Path) -> Found) -> usize {
     let states = expected_states();
     let mut noticed = 0;
@@ -98,7 +98,7 @@ fn try_damage(whole: &Path, file: &str, read: impl Fn(&Path) -> Found) -> usize 
     assert!(offsets.len() >= 40);
     for offset in offsets {
         let copy = tempfile::tempdir().unwrap();
-        copy_folder(whole, copy.path());
+        copy_dir(whole, copy.path());
         damage(&copy.path().join(file), offset, 4);
         match read(copy.path()) {
             Found::Rows(rows, went_back) => {
@@ -120,8 +120,8 @@ fn try_damage(whole: &Path, file: &str, read: impl Fn(&Path) -> Found) -> usize 
 fn a_damaged_registry_is_reported_or_known_to_be_an_earlier_commit() {
     let whole = tempfile::tempdir().unwrap();
     write_registry(whole.path());
-    let noticed = try_damage(whole.path(), "registry/db", |folder| {
-        let db = match RegistryDb::open(folder) {
+    let noticed = try_damage(whole.path(), "registry/db", |dir| {
+        let db = match RegistryDb::open(dir) {
             Ok(db) => db,
             Err(error) => return Found::Error(error),
         };
@@ -137,8 +137,8 @@ fn a_damaged_registry_is_reported_or_known_to_be_an_earlier_commit() {
 fn a_damaged_history_is_reported() {
     let whole = tempfile::tempdir().unwrap();
     write_history(whole.path());
-    let noticed = try_damage(whole.path(), "history.redb", |folder| {
-        match HistoryDb::open(folder).and_then(|db| db.rows(HistoryTable::Marks, b"")) {
+    let noticed = try_damage(whole.path(), "history.redb", |dir| {
+        match HistoryDb::open(dir).and_then(|db| db.rows(HistoryTable::Marks, b"")) {
             Ok(rows) => Found::Rows(rows, false),
             Err(error) => Found::Error(error),
         }
@@ -148,44 +148,44 @@ fn a_damaged_history_is_reported() {
 
 #[test]
 fn a_registry_put_away_on_purpose_is_no_damage() {
-    let folder = tempfile::tempdir().unwrap();
-    write_registry(folder.path());
-    fs::remove_dir_all(folder.path().join("registry")).unwrap();
-    assert_eq!(RegistryDb::open(folder.path()).unwrap().rolled_back_from(), None);
+    let dir = tempfile::tempdir().unwrap();
+    write_registry(dir.path());
+    fs::remove_dir_all(dir.path().join("registry")).unwrap();
+    assert_eq!(RegistryDb::open(dir.path()).unwrap().rolled_back_from(), None);
 }
 
 #[test]
 fn a_file_that_is_no_database_is_explained() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("history.redb"), vec![0x5a; 8192]).unwrap();
-    let error = HistoryDb::open(folder.path()).err().unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("history.redb"), vec![0x5a; 8192]).unwrap();
+    let error = HistoryDb::open(dir.path()).err().unwrap();
     assert!(matches!(error, StoreError::Damaged { .. } | StoreError::Engine { .. }), "{error:?}");
 
-    fs::create_dir_all(folder.path().join("registry/blobs")).unwrap();
-    fs::write(folder.path().join("registry/conf"), b"not a configuration").unwrap();
-    fs::write(folder.path().join("registry/db"), vec![0x5a; 8192]).unwrap();
-    let error = RegistryDb::open(folder.path()).err().unwrap();
+    fs::create_dir_all(dir.path().join("registry/blobs")).unwrap();
+    fs::write(dir.path().join("registry/conf"), b"not a configuration").unwrap();
+    fs::write(dir.path().join("registry/db"), vec![0x5a; 8192]).unwrap();
+    let error = RegistryDb::open(dir.path()).err().unwrap();
     assert!(matches!(error, StoreError::Damaged { .. } | StoreError::Engine { .. }), "{error:?}");
 }
 
 #[test]
 fn a_history_that_was_emptied_or_is_out_of_reach_is_not_begun_anew() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, target) = (folder.path().join("history.redb"), folder.path().join("on another volume"));
+    let dir = tempfile::tempdir().unwrap();
+    let (path, target) = (dir.path().join("history.redb"), dir.path().join("on another volume"));
     fs::write(&path, []).unwrap();
-    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::Damaged { .. })));
+    assert!(matches!(HistoryDb::open(dir.path()), Err(StoreError::Damaged { .. })));
 
     fs::remove_file(&path).unwrap();
     std::os::unix::fs::symlink(&target, &path).unwrap();
-    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(HistoryDb::open(dir.path()), Err(StoreError::Io { .. })));
     assert!(!target.exists());
 }
 
 #[test]
 fn creating_a_history_never_replaces_one() {
-    let folder = tempfile::tempdir().unwrap();
-    write_history(folder.path());
-    let path = folder.path().join("history.redb");
+    let dir = tempfile::tempdir().unwrap();
+    write_history(dir.path());
+    let path = dir.path().join("history.redb");
     let before = fs::read(&path).unwrap();
     assert!(crate::redb_file::create(&path, DatabaseFile::History).is_err());
     assert!(fs::read(&path).unwrap() == before);
@@ -214,13 +214,13 @@ fn spoilt_rows() -> Vec<(&'static [u8], Vec<u8>)> {
 #[test]
 fn a_row_changed_alone_is_found_at_open() {
     for (key, bytes) in spoilt_rows() {
-        let folder = tempfile::tempdir().unwrap();
-        let db = HistoryDb::open(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let db = HistoryDb::open(dir.path()).unwrap();
         db.transact::<_, StoreError>(|transaction| transaction.put(HistoryTable::Marks, b"k", b"value"))
             .unwrap();
         db.write_raw("marks", key, &bytes);
         drop(db);
-        assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::Damaged { .. })), "{bytes:?}");
+        assert!(matches!(HistoryDb::open(dir.path()), Err(StoreError::Damaged { .. })), "{bytes:?}");
     }
 }
 
@@ -229,18 +229,19 @@ fn a_sled_row_changed_alone_is_found_at_open() {
     let row = |key: &[u8], value: &[u8]| crate::frame::seal("owners", key, value).0;
     let spoilt = [row(b"other", b"value"), row(b"k", b"older value"), b"no frame".to_vec()];
     for bytes in spoilt {
-        let folder = tempfile::tempdir().unwrap();
-        let db = RegistryDb::open(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let db = RegistryDb::open(dir.path()).unwrap();
         let mut batch = Batch::new();
         batch.put(RegistryTable::Owners, b"k", b"value");
         db.commit(batch).unwrap();
         db.write_raw("owners", b"k", &bytes);
         drop(db);
-        assert!(matches!(RegistryDb::open(folder.path()), Err(StoreError::Damaged { .. })), "{bytes:?}");
+        assert!(matches!(RegistryDb::open(dir.path()), Err(StoreError::Damaged { .. })), "{bytes:?}");
     }
 }
 
-/// A history of twelve commits whose process was killed, and what the last one changed: the file before and after it, and the lock file.
+/// A history of twelve commits whose process was killed, and what the last one changed: the file before and
+/// after it, and the lock file.
 struct Killed {
     before: Vec<u8>,
     after: Vec<u8>,
@@ -251,13 +252,13 @@ const PAGE: usize = 4096;
 
 impl Killed {
     fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let db = HistoryDb::open(folder.path()).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let db = HistoryDb::open(dir.path()).unwrap();
         let put = |number: u8| {
             db.transact::<_, StoreError>(|rows| rows.put(HistoryTable::Marks, b"share", &[number; 73]))
                 .unwrap();
         };
-        let read = |name| fs::read(folder.path().join(name)).unwrap();
+        let read = |name| fs::read(dir.path().join(name)).unwrap();
         (1..=11).for_each(put);
         let before = read("history.redb");
         put(12);
@@ -273,10 +274,10 @@ impl Killed {
 
     /// The last number that is found in such a file.
     fn open(bytes: &[u8], lock: &[u8]) -> Result<u8, StoreError> {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("history.redb"), bytes).unwrap();
-        fs::write(folder.path().join("history.lock"), lock).unwrap();
-        let row = HistoryDb::open(folder.path())?.get(HistoryTable::Marks, b"share")?;
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("history.redb"), bytes).unwrap();
+        fs::write(dir.path().join("history.lock"), lock).unwrap();
+        let row = HistoryDb::open(dir.path())?.get(HistoryTable::Marks, b"share")?;
         Ok(row.unwrap()[0])
     }
 }
@@ -310,7 +311,8 @@ fn an_older_copy_of_the_history_is_refused_and_another_file_is_not() {
     let refused = Killed::open(&killed.before, &killed.lock).unwrap_err().to_string();
     assert!(refused.contains("the file is an older copy") && refused.contains("history.redb"), "{refused}");
     assert_eq!(Killed::open(&killed.before, b"").unwrap(), 11, "a folder that no witness came with");
-    // A history that was begun anew has another identity: whether it may take the place of the old one is for the registry to say.
+    // A history that was begun anew has another identity: whether it may take the place of the old one is for
+    // the registry to say.
     let other = Killed::new();
     assert_eq!(Killed::open(&other.before, &killed.lock).unwrap(), 11);
 }

@@ -14,8 +14,8 @@ fn batch(rows: &[(&[u8], &[u8])]) -> Batch<RegistryTable> {
 
 #[test]
 fn a_sled_file_keeps_its_rows_generation_and_identity() {
-    let folder = tempfile::tempdir().unwrap();
-    let db = RegistryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let db = RegistryDb::open(dir.path()).unwrap();
     let (id, first) = (db.id(), db.generation());
     assert_eq!(db.schema(), 2);
     let second = db.commit(batch(&[(b"ab", b"1"), (b"aa", b"2"), (b"b", b"")])).unwrap();
@@ -27,7 +27,7 @@ fn a_sled_file_keeps_its_rows_generation_and_identity() {
     db.commit(change).unwrap();
     drop(db);
 
-    let db = RegistryDb::open(folder.path()).unwrap();
+    let db = RegistryDb::open(dir.path()).unwrap();
     assert_eq!(db.id(), id);
     assert_eq!(db.generation(), Generation(first.0 + 2));
     assert_eq!(db.get(RegistryTable::Operators, b"ab").unwrap(), Some(b"3".to_vec()));
@@ -39,31 +39,31 @@ fn a_sled_file_keeps_its_rows_generation_and_identity() {
 
 #[test]
 fn a_sled_file_whose_settings_were_cut_short_at_its_creation_opens() {
-    let (whole, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (whole, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     drop(JournalDb::open(whole.path()).unwrap());
     let settings = std::fs::read(whole.path().join("journal/conf")).unwrap();
-    std::fs::create_dir(folder.path().join("journal")).unwrap();
+    std::fs::create_dir(dir.path().join("journal")).unwrap();
     // The checksum is a write of its own.
-    std::fs::write(folder.path().join("journal/conf"), &settings[..settings.len() - 4]).unwrap();
-    JournalDb::open(folder.path()).unwrap();
+    std::fs::write(dir.path().join("journal/conf"), &settings[..settings.len() - 4]).unwrap();
+    JournalDb::open(dir.path()).unwrap();
 }
 
 #[test]
 fn a_database_that_cannot_be_looked_up_is_not_missing() {
-    let (folder, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (dir, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     // A link to itself makes the lookup fail, as a bad disk would.
     for name in ["history.redb", "journal"] {
-        std::os::unix::fs::symlink(name, folder.path().join(name)).unwrap();
+        std::os::unix::fs::symlink(name, dir.path().join(name)).unwrap();
     }
-    assert!(matches!(HistoryDb::open_existing(folder.path()), Err(StoreError::Io { .. })));
-    assert!(matches!(JournalDb::open_existing(folder.path()), Err(StoreError::Io { .. })));
-    assert!(matches!(JournalDb::open_copy(folder.path(), copy.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(HistoryDb::open_existing(dir.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(JournalDb::open_existing(dir.path()), Err(StoreError::Io { .. })));
+    assert!(matches!(JournalDb::open_copy(dir.path(), copy.path()), Err(StoreError::Io { .. })));
 }
 
 #[test]
 fn the_last_change_of_a_row_in_a_batch_counts() {
-    let folder = tempfile::tempdir().unwrap();
-    let db = RegistryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let db = RegistryDb::open(dir.path()).unwrap();
     let mut changes = batch(&[(b"k", b"1")]);
     changes.remove(RegistryTable::Operators, b"k");
     changes.put(RegistryTable::Operators, b"k", b"2");
@@ -74,8 +74,8 @@ fn the_last_change_of_a_row_in_a_batch_counts() {
 
 #[test]
 fn a_history_transaction_stays_whole_or_leaves_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let db = HistoryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let db = HistoryDb::open(dir.path()).unwrap();
     let first = db.generation();
     let answer = db.transact::<_, StoreError>(|transaction| {
         assert_eq!(transaction.next_generation(), Generation(first.0 + 1));
@@ -97,7 +97,7 @@ fn a_history_transaction_stays_whole_or_leaves_nothing() {
     let id = db.id();
     drop(db);
 
-    let db = HistoryDb::open(folder.path()).unwrap();
+    let db = HistoryDb::open(dir.path()).unwrap();
     assert_eq!((db.id(), db.generation()), (id, Generation(first.0 + 1)));
     assert_eq!(db.rows(HistoryTable::Marks, b"").unwrap(), [(b"b".to_vec(), b"2".to_vec())]);
     assert_eq!(db.get(HistoryTable::Attestations, b"b").unwrap(), None);
@@ -105,8 +105,8 @@ fn a_history_transaction_stays_whole_or_leaves_nothing() {
 
 #[test]
 fn ranges_of_a_transaction_are_half_open_and_see_its_own_writes() {
-    let folder = tempfile::tempdir().unwrap();
-    let db = HistoryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let db = HistoryDb::open(dir.path()).unwrap();
     let rows = db
         .transact::<_, StoreError>(|transaction| {
             for key in [b"a1", b"a2", b"a3", b"b1"] {
@@ -120,29 +120,29 @@ fn ranges_of_a_transaction_are_half_open_and_see_its_own_writes() {
 
 #[test]
 fn the_three_files_have_their_own_locks() {
-    let folder = tempfile::tempdir().unwrap();
-    let _registry = RegistryDb::open(folder.path()).unwrap();
-    let _history = HistoryDb::open(folder.path()).unwrap();
-    let _journal = JournalDb::open(folder.path()).unwrap();
-    assert!(matches!(RegistryDb::open(folder.path()), Err(StoreError::InUse { .. })));
-    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::InUse { .. })));
-    assert!(matches!(JournalDb::open(folder.path()), Err(StoreError::InUse { .. })));
+    let dir = tempfile::tempdir().unwrap();
+    let _registry = RegistryDb::open(dir.path()).unwrap();
+    let _history = HistoryDb::open(dir.path()).unwrap();
+    let _journal = JournalDb::open(dir.path()).unwrap();
+    assert!(matches!(RegistryDb::open(dir.path()), Err(StoreError::InUse { .. })));
+    assert!(matches!(HistoryDb::open(dir.path()), Err(StoreError::InUse { .. })));
+    assert!(matches!(JournalDb::open(dir.path()), Err(StoreError::InUse { .. })));
 }
 
 #[test]
 fn a_reader_does_not_create_what_is_missing() {
-    let folder = tempfile::tempdir().unwrap();
-    assert!(matches!(HistoryDb::open_existing(folder.path()), Err(StoreError::Missing { .. })));
-    assert!(matches!(JournalDb::open_existing(folder.path()), Err(StoreError::Missing { .. })));
-    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
-    drop(HistoryDb::open(folder.path()).unwrap());
-    assert!(HistoryDb::open_existing(folder.path()).is_ok());
+    let dir = tempfile::tempdir().unwrap();
+    assert!(matches!(HistoryDb::open_existing(dir.path()), Err(StoreError::Missing { .. })));
+    assert!(matches!(JournalDb::open_existing(dir.path()), Err(StoreError::Missing { .. })));
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+    drop(HistoryDb::open(dir.path()).unwrap());
+    assert!(HistoryDb::open_existing(dir.path()).is_ok());
 }
 
 #[test]
 fn files_of_another_place_are_recognised() {
-    let folder = tempfile::tempdir().unwrap();
-    drop(RegistryDb::open(folder.path()).unwrap());
-    std::fs::rename(folder.path().join("registry"), folder.path().join("journal")).unwrap();
-    assert!(matches!(JournalDb::open(folder.path()), Err(StoreError::OtherKind { .. })));
+    let dir = tempfile::tempdir().unwrap();
+    drop(RegistryDb::open(dir.path()).unwrap());
+    std::fs::rename(dir.path().join("registry"), dir.path().join("journal")).unwrap();
+    assert!(matches!(JournalDb::open(dir.path()), Err(StoreError::OtherKind { .. })));
 }

@@ -12,7 +12,8 @@ use migrations::{HistoryTable, JournalTable, Row};
 use crate::faulty_disk::FaultyDisk;
 use crate::{Batch, HistoryDb, JournalDb, StorageBackend, StoreError};
 
-/// A disk behind a page cache that behaves as that of Linux: a failed sync drops its writes, and they stay readable.
+/// A disk behind a page cache that behaves as that of Linux: a failed sync drops its writes, and they stay
+/// readable.
 #[derive(Clone, Debug, Default)]
 struct CachedDisk(Arc<Mutex<Cached>>);
 
@@ -83,7 +84,7 @@ fn put(db: &HistoryDb, table: HistoryTable, value: &[u8]) -> Result<(), StoreErr
     db.transact(|transaction| transaction.put(table, b"k", value))
 }
 
-fn mark(db: &HistoryDb, value: &[u8]) -> Result<(), StoreError> {
+fn put_watermark(db: &HistoryDb, value: &[u8]) -> Result<(), StoreError> {
     put(db, HistoryTable::Marks, value)
 }
 
@@ -97,21 +98,21 @@ fn stop(db: &HistoryDb) {
 fn a_history_writes_again_after_a_recovery_and_not_before() {
     let (disk, broken) = FaultyDisk::new();
     let db = HistoryDb::open_on(disk).unwrap();
-    mark(&db, b"1").unwrap();
+    put_watermark(&db, b"1").unwrap();
     let (id, generation) = (db.id(), db.generation());
     db.recover().unwrap();
     assert_eq!(db.generation(), generation, "one that works is left alone");
     for _ in 0..2 {
         broken.store(true, Ordering::SeqCst);
-        mark(&db, b"2").unwrap_err();
+        put_watermark(&db, b"2").unwrap_err();
         assert!(db.recover().unwrap_err().may_pass());
         assert!(db.failure().unwrap().contains("no space left"));
         assert_eq!(db.rows(HistoryTable::Marks, &[]).unwrap(), [(b"k".to_vec(), b"1".to_vec())]);
         broken.store(false, Ordering::SeqCst);
-        assert!(matches!(mark(&db, b"2"), Err(StoreError::Stopped { .. })));
+        assert!(matches!(put_watermark(&db, b"2"), Err(StoreError::Stopped { .. })));
         db.recover().unwrap();
         assert_eq!((db.failure(), db.id()), (None, id));
-        mark(&db, b"1").unwrap();
+        put_watermark(&db, b"1").unwrap();
     }
 }
 
@@ -119,13 +120,13 @@ fn a_history_writes_again_after_a_recovery_and_not_before() {
 fn what_follows_a_failed_sync_survives_a_power_cut() {
     let disk = CachedDisk::default();
     let db = HistoryDb::open_on(disk.clone()).unwrap();
-    mark(&db, b"1").unwrap();
+    put_watermark(&db, b"1").unwrap();
     disk.get().fails_to_sync = true;
     put(&db, HistoryTable::Exits, b"in doubt").unwrap_err();
     db.recover().unwrap_err();
     disk.get().fails_to_sync = false;
     db.recover().unwrap();
-    mark(&db, b"2").unwrap();
+    put_watermark(&db, b"2").unwrap();
     let found = HistoryDb::open_on(disk.after_power_cut()).unwrap();
     assert_eq!(found.generation(), db.generation());
     assert_eq!(found.get(HistoryTable::Exits, b"k").unwrap().unwrap(), b"in doubt");
@@ -135,7 +136,7 @@ fn what_follows_a_failed_sync_survives_a_power_cut() {
 fn a_history_is_not_read_through_while_it_cannot_grow() {
     let disk = CachedDisk::default();
     let db = HistoryDb::open_on(disk.clone()).unwrap();
-    mark(&db, &vec![1; 1 << 20]).unwrap();
+    put_watermark(&db, &vec![1; 1 << 20]).unwrap();
     disk.get().is_full = true;
     let large = vec![2; disk.get().cache.len()];
     put(&db, HistoryTable::Exits, &large).unwrap_err();
@@ -151,14 +152,14 @@ fn a_history_is_not_read_through_while_it_cannot_grow() {
 fn a_history_that_is_not_the_acknowledged_one_stays_stopped() {
     let other = CachedDisk::default();
     let further = HistoryDb::open_on(other.clone()).unwrap();
-    (0..9).for_each(|value| mark(&further, &[value]).unwrap());
+    (0..9).for_each(|value| put_watermark(&further, &[value]).unwrap());
     for case in ["older", "another", "garbage", "empty"] {
         let disk = CachedDisk::default();
         let db = HistoryDb::open_on(disk.clone()).unwrap();
         let older = disk.get().cache.clone();
-        mark(&db, b"1").unwrap();
+        put_watermark(&db, b"1").unwrap();
         disk.get().fails_to_sync = true;
-        mark(&db, b"2").unwrap_err();
+        put_watermark(&db, b"2").unwrap_err();
         let bytes = match case {
             "older" => older,
             "another" => other.get().cache.clone(),
@@ -169,22 +170,22 @@ fn a_history_that_is_not_the_acknowledged_one_stays_stopped() {
         for _ in 0..2 {
             let error = db.recover().unwrap_err();
             assert!(!error.may_pass(), "{case}: {error}");
-            assert!(matches!(mark(&db, b"3"), Err(StoreError::Stopped { .. })), "{case}");
+            assert!(matches!(put_watermark(&db, b"3"), Err(StoreError::Stopped { .. })), "{case}");
         }
     }
 }
 
 #[test]
 fn a_history_keeps_its_lock_and_needs_its_name() {
-    let folder = tempfile::tempdir().unwrap();
-    let (path, away) = (folder.path().join("history.redb"), folder.path().join("away"));
-    let db = HistoryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let (path, away) = (dir.path().join("history.redb"), dir.path().join("away"));
+    let db = HistoryDb::open(dir.path()).unwrap();
     stop(&db);
     db.recover().unwrap();
-    assert_eq!(HistoryDb::witnessed(folder.path()), Some((db.id(), db.generation())));
-    assert!(matches!(HistoryDb::open(folder.path()), Err(StoreError::InUse { .. })));
-    fs::remove_file(folder.path().join("history.lock")).unwrap();
-    assert!(HistoryDb::open(folder.path()).is_err(), "the engine has its own lock again");
+    assert_eq!(HistoryDb::witnessed(dir.path()), Some((db.id(), db.generation())));
+    assert!(matches!(HistoryDb::open(dir.path()), Err(StoreError::InUse { .. })));
+    fs::remove_file(dir.path().join("history.lock")).unwrap();
+    assert!(HistoryDb::open(dir.path()).is_err(), "the engine has its own lock again");
 
     stop(&db);
     fs::rename(&path, &away).unwrap();
@@ -208,9 +209,10 @@ fn events(db: &JournalDb) -> Vec<Row> {
     db.rows(JournalTable::Events, &[]).unwrap()
 }
 
-/// A journal whose last commit changed, removed and added rows and could not be synced; and the rows before that commit.
-fn stopped_journal(folder: &Path) -> (JournalDb, Vec<Row>) {
-    let db = JournalDb::open(folder).unwrap();
+/// A journal whose last commit changed, removed and added rows and could not be synced; and the rows before
+/// that commit.
+fn stopped_journal(dir: &Path) -> (JournalDb, Vec<Row>) {
+    let db = JournalDb::open(dir).unwrap();
     change(&db, &["b", "c", "d", "f"].map(|key| (key, Some("old")))).unwrap();
     let acknowledged = events(&db);
     db.disk_switch().store(true, Ordering::SeqCst);
@@ -221,8 +223,8 @@ fn stopped_journal(folder: &Path) -> (JournalDb, Vec<Row>) {
 
 #[test]
 fn a_failed_commit_of_the_journal_is_never_seen() {
-    let folder = tempfile::tempdir().unwrap();
-    let (db, acknowledged) = stopped_journal(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let (db, acknowledged) = stopped_journal(dir.path());
     assert!(db.recover().unwrap_err().may_pass());
     assert_eq!(events(&db), acknowledged);
     assert_eq!(db.get(JournalTable::Events, b"a").unwrap(), None);
@@ -230,13 +232,13 @@ fn a_failed_commit_of_the_journal_is_never_seen() {
     db.recover().unwrap();
     assert_eq!(events(&db), acknowledged);
     drop(db);
-    assert_eq!(events(&JournalDb::open(folder.path()).unwrap()), acknowledged);
+    assert_eq!(events(&JournalDb::open(dir.path()).unwrap()), acknowledged);
 }
 
 #[test]
 fn the_journal_recovers_without_being_asked_or_written() {
-    let folder = tempfile::tempdir().unwrap();
-    let (db, _) = stopped_journal(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let (db, _) = stopped_journal(dir.path());
     for _ in 0..2 {
         assert!(db.failure().unwrap().contains("input/output error"));
         db.disk_switch().store(false, Ordering::SeqCst);
@@ -253,31 +255,31 @@ fn the_journal_recovers_without_being_asked_or_written() {
 
 #[test]
 fn a_journal_that_is_damaged_or_gone_is_not_begun_anew() {
-    let folder = tempfile::tempdir().unwrap();
-    let (db, _) = stopped_journal(folder.path());
+    let dir = tempfile::tempdir().unwrap();
+    let (db, _) = stopped_journal(dir.path());
     db.write_raw("events", b"d", b"no frame");
     db.disk_switch().store(false, Ordering::SeqCst);
     assert!(!db.recover().unwrap_err().may_pass());
     assert!(db.failure().unwrap().contains("move the directory `journal`"));
 
-    let folder = tempfile::tempdir().unwrap();
-    let (db, _) = stopped_journal(folder.path());
-    fs::remove_dir_all(folder.path().join("journal")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let (db, _) = stopped_journal(dir.path());
+    fs::remove_dir_all(dir.path().join("journal")).unwrap();
     db.disk_switch().store(false, Ordering::SeqCst);
     assert!(matches!(db.recover(), Err(StoreError::Missing { .. })));
-    assert!(!folder.path().join("journal").exists());
+    assert!(!dir.path().join("journal").exists());
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn a_history_has_no_holes_that_a_full_disk_would_refuse() {
     use std::os::unix::fs::MetadataExt;
-    let folder = tempfile::tempdir().unwrap();
-    let db = HistoryDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let db = HistoryDb::open(dir.path()).unwrap();
     db.transact(|rows| {
         (0..600_u32).try_for_each(|key| rows.put(HistoryTable::Marks, &key.to_be_bytes(), &[1; 4000]))
     })
     .unwrap();
-    let file = fs::metadata(folder.path().join("history.redb")).unwrap();
+    let file = fs::metadata(dir.path().join("history.redb")).unwrap();
     assert!(file.blocks() * 512 > file.len(), "{} blocks for {} bytes", file.blocks(), file.len());
 }

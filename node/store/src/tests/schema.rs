@@ -68,40 +68,40 @@ macro_rules! on_engine {
 
             #[test]
             fn an_older_file_is_migrated_step_by_step() {
-                let folder = tempfile::tempdir().unwrap();
-                let old = $file::<Invented>::open_with(folder.path(), &ONE).unwrap();
+                let dir = tempfile::tempdir().unwrap();
+                let old = $file::<Invented>::open_with(dir.path(), &ONE).unwrap();
                 let (id, generation) = (old.id(), old.generation());
                 assert_eq!(old.schema(), 1);
                 drop(old);
-                let new = $file::<Invented>::open_with(folder.path(), &THREE).unwrap();
+                let new = $file::<Invented>::open_with(dir.path(), &THREE).unwrap();
                 assert_eq!((new.schema(), new.id()), (3, id));
                 assert_eq!(new.generation().0, generation.0 + 2, "one commit per step");
                 let rows = new.rows(Invented::Words, b"").unwrap();
                 assert_eq!(rows, [(b"a".to_vec(), b"11!".to_vec()), (b"b".to_vec(), b"22".to_vec())]);
                 drop(new);
-                let again = $file::<Invented>::open_with(folder.path(), &THREE).unwrap();
+                let again = $file::<Invented>::open_with(dir.path(), &THREE).unwrap();
                 assert_eq!(again.generation().0, generation.0 + 2, "a step is applied once");
             }
 
             #[test]
             fn a_step_that_fails_leaves_the_file_as_it_was() {
-                let folder = tempfile::tempdir().unwrap();
-                drop($file::<Invented>::open_with(folder.path(), &ONE).unwrap());
-                let error = $file::<Invented>::open_with(folder.path(), &BROKEN).err().unwrap();
+                let dir = tempfile::tempdir().unwrap();
+                drop($file::<Invented>::open_with(dir.path(), &ONE).unwrap());
+                let error = $file::<Invented>::open_with(dir.path(), &BROKEN).err().unwrap();
                 assert!(matches!(error, StoreError::Step { number: 2, name: "fails", .. }), "{error:?}");
-                let new = $file::<Invented>::open_with(folder.path(), &THREE).unwrap();
+                let new = $file::<Invented>::open_with(dir.path(), &THREE).unwrap();
                 assert_eq!(new.get(Invented::Words, b"a").unwrap(), Some(b"11!".to_vec()));
             }
 
             #[test]
             fn a_newer_file_is_refused_and_left_alone() {
-                let folder = tempfile::tempdir().unwrap();
-                drop($file::<Invented>::open_with(folder.path(), &THREE).unwrap());
-                let error = $file::<Invented>::open_with(folder.path(), &ONE).err().unwrap();
+                let dir = tempfile::tempdir().unwrap();
+                drop($file::<Invented>::open_with(dir.path(), &THREE).unwrap());
+                let error = $file::<Invented>::open_with(dir.path(), &ONE).err().unwrap();
                 assert!(matches!(error, StoreError::NewerSchema { found: 3, known: 1, .. }), "{error:?}");
                 assert!(error.to_string().contains("run the newer version again"));
                 assert!(error.operator_must_decide());
-                let untouched = $file::<Invented>::open_with(folder.path(), &THREE).unwrap();
+                let untouched = $file::<Invented>::open_with(dir.path(), &THREE).unwrap();
                 assert_eq!(untouched.get(Invented::Words, b"b").unwrap(), Some(b"22".to_vec()));
             }
         }

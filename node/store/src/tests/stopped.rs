@@ -15,8 +15,8 @@ fn one_row(value: &[u8]) -> Batch<JournalTable> {
 
 #[test]
 fn a_sled_file_whose_sync_fails_acknowledges_nothing_more() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut db = JournalDb::open(folder.path()).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut db = JournalDb::open(dir.path()).unwrap();
     db.commit(one_row(b"1")).unwrap();
     let generation = db.generation();
     db.break_disk().unwrap();
