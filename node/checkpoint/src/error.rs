@@ -7,16 +7,16 @@ use types::Address;
 /// Why a checkpoint cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum CheckpointError {
-    /// It does not begin like one.
+    /// Unknown file signature.
     #[error("not a checkpoint file, or written by a newer version")]
     Unknown,
-    /// It ends too early.
+    /// A truncated file.
     #[error("the checkpoint is truncated: fetch it again")]
     CutShort,
-    /// It breaks a rule of the format.
+    /// The file violates the format.
     #[error("the checkpoint is corrupt ({0}): fetch it again")]
     Damaged(&'static str),
-    /// It is of another registry.
+    /// Wrong chain or contract.
     #[error(
         "the checkpoint belongs to another network (chain {chain_id}, contract {contract}): use a checkpoint for this network"
     )]
@@ -26,13 +26,13 @@ pub enum CheckpointError {
         /// Its contract.
         contract: Address,
     },
-    /// The data folder lacks what checkpoints are written from.
+    /// The data directory has no usable checkpoint archive.
     #[error(
         "no checkpoints in this data directory: the registry is not synced yet, or lacks other operators' shares (earlier \
          versions did not store them). A node that serves checkpoints resyncs the contract's history to get the shares"
     )]
     NotKept,
-    /// None can be written for this block.
+    /// This block has no checkpoint.
     #[error("no checkpoint available for block {0}: request one of the listed blocks")]
     Block(u64),
     /// The file system or the connection failed.

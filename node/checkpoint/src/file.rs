@@ -1,4 +1,4 @@
-//! The file: its head, and its rows as a stream.
+//! Streams a checkpoint's head and rows.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 
@@ -13,48 +13,49 @@ use crate::error::CheckpointError;
 use crate::proofs::{ProofReader, write_proof};
 use crate::rows::{self, Row, Subject};
 
-/// The longest checkpoint that is read. One of 130,000 validators has about a tenth of it.
+/// Size limit of a checkpoint, in bytes. 130,000 validators take about a tenth of it.
 pub const MAX_BYTES: u64 = 2 << 30;
-/// The longest row. Anybody can register any text as an operator's key, but no block has the gas for this much.
+/// Size limit of a row, in bytes. An operator's key can be any text, but no block has the gas for this much.
 pub(crate) const MAX_ROW: u32 = 16 << 20;
 pub(crate) const BUFFER: usize = 256 << 10;
-/// With the version.
+/// Includes version.
 const MAGIC: &[u8; 16] = b"capstan-ckpt\x01\0\0\0";
-/// That of a file with proofs after its rows. A program that knows none then asks for a newer version, and does not call the file corrupt.
+/// Magic of a file with proofs after its rows. Older versions then ask for an upgrade, instead of calling the
+/// file corrupt.
 const MAGIC_WITH_PROOFS: &[u8; 16] = b"capstan-ckpt\x02\0\0\0";
 /// Bytes of the head that the digest covers.
-const NAMED: usize = Head::LEN - 8 - 32;
+const DIGESTED_LEN: usize = Head::LEN - 8 - 32;
 
-/// The beginning of a checkpoint. Sources that have the same head have the same rows.
+/// The header of a checkpoint. Checkpoints with the same head have the same rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Head {
     /// The chain.
     pub chain_id: u64,
     /// The contract.
     pub contract: Address,
-    /// The last block whose events are in it.
+    /// The last block the checkpoint covers.
     pub block: u64,
     /// The hash of that block.
     pub block_hash: Root,
     /// Bytes of the file without its proofs.
     pub length: u64,
-    /// Of chain, contract, block and all rows.
+    /// Covers chain, contract, block, rows.
     pub digest: Root,
 }
 
 impl Head {
-    /// Its bytes in a file.
+    /// Encoded size, bytes.
     pub const LEN: usize = MAGIC.len() + 8 + 20 + 8 + 32 + 8 + 32;
 
-    /// Reads the first [`Head::LEN`] bytes, which prove nothing of the rest.
+    /// Reads the first [`Head::LEN`] bytes. The rows are not verified.
     ///
     /// # Errors
-    /// They are not those of a checkpoint, or name more than [`MAX_BYTES`].
+    /// They are no checkpoint head, or give a length over [`MAX_BYTES`].
     pub fn read(from: impl Read) -> Result<Self, CheckpointError> {
         Ok(Self::read_with_version(from)?.0)
     }
 
-    /// The same, and whether proofs follow the rows.
+    /// Reads the head and whether proofs follow.
     ///
     /// # Errors
     /// As [`Head::read`].
@@ -72,13 +73,13 @@ impl Head {
         is_possible.then_some((head, has_proofs)).ok_or(CheckpointError::Damaged("length out of bounds"))
     }
 
-    /// As in a file.
+    /// Encodes it.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         [MAGIC.as_slice(), &self.as_ssz_bytes()].concat()
     }
 
-    /// As in a file with proofs after its rows.
+    /// Encodes the head of a file with proofs.
     #[must_use]
     pub fn to_bytes_with_proofs(&self) -> Vec<u8> {
         [MAGIC_WITH_PROOFS.as_slice(), &self.as_ssz_bytes()].concat()
@@ -96,16 +97,16 @@ impl Head {
 }
 
 /// Length and digest of the rows so far.
-pub(crate) struct Sum {
+pub(crate) struct RowHasher {
     head: Head,
     /// Not `sha2`, which is much slower on a processor without SHA extensions.
     hasher: Context,
 }
 
-impl Sum {
+impl RowHasher {
     pub(crate) fn new(head: Head) -> Self {
         let mut hasher = Context::new(&SHA256);
-        hasher.update(&head.to_bytes()[..NAMED]);
+        hasher.update(&head.to_bytes()[..DIGESTED_LEN]);
         Self { head: Head { length: Head::LEN as u64, ..head }, hasher }
     }
 
@@ -114,7 +115,7 @@ impl Sum {
         self.head.length = self.head.length.saturating_add(bytes.len() as u64);
     }
 
-    /// Counts a row, and writes it.
+    /// Hashes and writes a row.
     pub(crate) fn put(&mut self, row: &Row, to: &mut impl Write) -> io::Result<()> {
         let (kind, body) = row.encode();
         let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_le_bytes();
@@ -129,11 +130,12 @@ impl Sum {
     }
 }
 
-/// The rows of a checkpoint, one in memory at a time. They are those of the head's digest only once it has ended without an error.
+/// Streams the rows of a checkpoint. They are verified against the head's digest only once iteration has
+/// ended without an error.
 pub struct Reader<R> {
     from: BufReader<R>,
     head: Head,
-    sum: Sum,
+    sum: RowHasher,
     last: Option<(Subject, u64, u32)>,
     has_ended: bool,
     has_proofs: bool,
@@ -147,15 +149,15 @@ impl<R: Read> Reader<R> {
     pub fn new(from: R) -> Result<Self, CheckpointError> {
         let mut from = BufReader::with_capacity(BUFFER, from);
         let (head, has_proofs) = Head::read_with_version(&mut from)?;
-        Ok(Self { from, head, sum: Sum::new(head), last: None, has_ended: false, has_proofs })
+        Ok(Self { from, head, sum: RowHasher::new(head), last: None, has_ended: false, has_proofs })
     }
 
-    /// What the file says of itself.
+    /// The file's head, as claimed.
     pub const fn head(&self) -> Head {
         self.head
     }
 
-    /// What follows the rows, once all of those were read.
+    /// Reads the proofs. Call this after the last row.
     pub fn proofs(self) -> ProofReader<BufReader<R>> {
         ProofReader::new(self.from)
     }
@@ -181,7 +183,7 @@ impl<R: Read> Reader<R> {
         self.sum.add(&start);
         self.sum.add(&body);
         let row = Row::decode(kind, &body)?;
-        let before = self.last.replace(row.rank());
+        let before = self.last.replace(row.sort_key());
         if before >= self.last {
             return Err(CheckpointError::Damaged("rows out of order"));
         }
@@ -202,24 +204,24 @@ impl<R: Read> Iterator for Reader<R> {
     }
 }
 
-/// Reads a whole checkpoint and keeps nothing of it but its head, which is then known to be that of its rows.
+/// Reads a whole checkpoint, verifies its rows against its head, and returns the head.
 ///
 /// # Errors
-/// What is wrong with it first.
+/// The first defect found in the checkpoint.
 pub fn verify(from: impl Read) -> Result<Head, CheckpointError> {
     let mut reader = Reader::new(from)?;
     reader.try_for_each(|row| row.map(drop))?;
     Ok(reader.head)
 }
 
-/// Writes rows that are in memory, in any order, under a head whose length and digest are made to fit.
+/// Sorts `rows` and writes them as a checkpoint, filling in the length and digest of `head`.
 ///
 /// # Errors
 /// Writing fails.
 pub fn write(head: Head, rows: &[Row], to: &mut dyn Write) -> Result<Head, CheckpointError> {
     let mut rows: Vec<&Row> = rows.iter().collect();
-    rows.sort_by_cached_key(|row| row.rank());
-    let (mut sum, mut body) = (Sum::new(head), Vec::new());
+    rows.sort_by_cached_key(|row| row.sort_key());
+    let (mut sum, mut body) = (RowHasher::new(head), Vec::new());
     rows.into_iter().try_for_each(|row| sum.put(row, &mut body))?;
     let mut to = BufWriter::new(to);
     to.write_all(&sum.head().to_bytes())?;
@@ -228,7 +230,7 @@ pub fn write(head: Head, rows: &[Row], to: &mut dyn Write) -> Result<Head, Check
     Ok(sum.head())
 }
 
-/// The same with proofs after the rows.
+/// Writes a checkpoint with proofs.
 ///
 /// # Errors
 /// Writing fails.

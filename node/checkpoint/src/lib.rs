@@ -1,8 +1,8 @@
-//! All that the contract has said up to a block, in one file, for those whose execution client no longer has the logs.
+//! The contract's state up to a block, in one file, for nodes whose execution client no longer has the logs.
 //!
-//! A file is a [`Head`] and then [`Row`]s in one fixed order, so all who read the same chain write the same bytes for a block. [`Reader`] streams
-//! one, and [`Archive`] is what a node keeps in order to write them. Nothing here asks a chain: `deploy/manual/CHECKPOINTS.md` tells what a checkpoint
-//! is believed for.
+//! A file is a [`Head`] and then [`Row`]s in a fixed order, so all nodes on the same chain write the same
+//! bytes for a block. [`Reader`] streams a file, and [`Archive`] is the data from which a node writes them.
+//! This crate never queries the chain: `deploy/manual/CHECKPOINTS.md` says how far a checkpoint is trusted.
 //!
 //! # Layout
 //!
@@ -10,12 +10,13 @@
 //!
 //! | Part | Bytes |
 //! |---|---|
-//! | head | `capstan-ckpt` and the version (u32), chain id (u64), contract (20), block (u64), its hash (32), length of head and rows (u64), digest (32) |
+//! | head | `capstan-ckpt`, version (u32), chain id (u64), contract (20), block (u64), its hash (32) |
+//! | head, continued | length of head and rows (u64), digest (32) |
 //! | each row | kind (u8), length (u32), the row in SSZ |
 //! | each proof, in version 2 | length (u32), a [`types::receipts::ReceiptProof`] in SSZ |
 //!
-//! The digest is SHA-256 of the head without its last two fields, and of all rows. It counts the version as 1 and leaves out the proofs, which
-//! speak for themselves: a checkpoint has one digest with any of them and with none.
+//! The digest is SHA-256 of the head without its last two fields, and of all rows. It counts the version as 1
+//! and omits the proofs, which are verified separately, so they never change a checkpoint's digest.
 
 mod archive;
 mod byte_list;

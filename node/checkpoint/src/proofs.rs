@@ -1,6 +1,7 @@
-//! Receipt proofs of what a checkpoint's rows say: as a stream, in the data folder, and which of them a checkpoint needs.
+//! Receipt proofs for a checkpoint's rows: their stream format, their storage, and which ones a checkpoint
+//! needs.
 //!
-//! Nothing here holds a proof against a header. That is for whoever takes or stores one.
+//! This module never checks a proof against a block header: its callers must.
 
 mod store;
 #[cfg(test)]
@@ -18,8 +19,8 @@ pub use self::store::ProofStore;
 pub use self::wanted::{Coverage, Wanted};
 use crate::file::MAX_BYTES;
 
-/// The contract's events in a proof's receipt, by the root that it claims; none if it is malformed or of a reverted transaction. They have
-/// happened only if [`ReceiptProof::root`] is that of its block.
+/// Returns the contract's events in a proof's receipt; none if it is malformed or the transaction reverted.
+/// They are genuine only if [`ReceiptProof::root`] is the block's receipts root.
 #[must_use]
 pub fn claimed_events(proof: &ReceiptProof, contract: Address) -> Vec<RegistryEvent> {
     let logs = proof.verify(proof.root()).unwrap_or_default();
@@ -37,12 +38,12 @@ pub fn write_proof(proof: &ReceiptProof, to: &mut dyn Write) -> io::Result<()> {
     to.write_all(&bytes)
 }
 
-/// The proofs of a stream, one in memory at a time. One that cannot be decoded is left out. It ends where the stream is torn or fails, and
-/// after [`MAX_BYTES`].
+/// Reads proofs from a stream, one at a time, skipping undecodable ones. Ends where the stream is torn or
+/// fails, or after [`MAX_BYTES`].
 pub struct ProofReader<R>(BufReader<Take<R>>);
 
 impl<R: Read> ProofReader<R> {
-    /// Reads nothing yet.
+    /// Wraps a stream.
     pub fn new(from: R) -> Self {
         Self(BufReader::new(from.take(MAX_BYTES)))
     }
@@ -51,7 +52,7 @@ impl<R: Read> ProofReader<R> {
         let mut length = [0; 4];
         self.0.read_exact(&mut length).ok()?;
         let length = u32::from_le_bytes(length) as usize;
-        // Without a length that can be, the next one cannot be found.
+        // After an invalid length, the next proof cannot be found.
         let mut bytes = (1..=ReceiptProof::MAX_BYTES).contains(&length).then(|| vec![0; length])?;
         self.0.read_exact(&mut bytes).ok().map(|()| bytes)
     }

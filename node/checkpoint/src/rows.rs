@@ -16,7 +16,7 @@ const CLUSTER: u8 = 3;
 const REGISTRATION: u8 = 4;
 const KEY_LEN: usize = 48;
 
-/// One row. A file has the kinds in this order.
+/// A checkpoint row. Files use this kind order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Row {
     /// By id.
@@ -32,7 +32,7 @@ pub enum Row {
 /// An operator that nodes have accepted and that is not removed.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Operator {
-    /// Given out by the contract.
+    /// Its id in the contract.
     pub id: u64,
     /// The account that registered it.
     pub owner: Address,
@@ -46,7 +46,7 @@ pub struct Operator {
 pub struct Owner {
     /// The account.
     pub owner: Address,
-    /// Where the rewards of its validators go.
+    /// Its validators' fee recipient address.
     pub fee_recipient: Address,
     /// The nonce of its next registration.
     pub next_nonce: u16,
@@ -59,7 +59,7 @@ pub struct ClusterRow {
     pub owner: Address,
     /// Its operators.
     pub operators: Vec<u64>,
-    /// What the next call must name.
+    /// Its state, for the next call.
     pub tuple: Cluster,
 }
 
@@ -74,17 +74,18 @@ struct FlatCluster {
     balance: [u8; 32],
 }
 
-/// What has become of a registration.
+/// The status of a registration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 #[ssz(enum_behaviour = "tag")]
 pub enum Standing {
-    /// Its operators work for it.
+    /// Its operators run it.
     Active,
-    /// Its cluster was liquidated, and no `ClusterReactivated` has come since. Whether it still is, the cluster's tuple says.
+    /// Its cluster was liquidated, with no `ClusterReactivated` since. The cluster's tuple has the current
+    /// state.
     Liquidated,
-    /// The contract has it, and nodes do not act upon it.
+    /// Recorded by the contract, but ignored by nodes.
     Ignored,
-    /// Nodes had accepted it, and it is removed. It stays because a share belongs to its first validator for ever.
+    /// Accepted, then removed. The row stays because a share belongs to its first validator for ever.
     Removed,
 }
 
@@ -95,32 +96,33 @@ pub struct Registration {
     pub key: PublicKeyBytes,
     /// The block of the event.
     pub block: u64,
-    /// How many registrations that block has before it.
+    /// Its index among the block's registrations.
     pub position: u32,
-    /// The account that made it.
+    /// The registering account.
     pub owner: Address,
-    /// The nonce that its signature was judged by.
+    /// The nonce used to verify its signature.
     pub nonce: u16,
-    /// What has become of it.
+    /// Its current status.
     pub standing: Standing,
     /// Its operators, in the order of the event.
     pub operators: Vec<u64>,
-    /// Signature, share keys and encrypted shares. A removed one has lost the last; an ignored one has nothing if it was too long for any committee.
+    /// Signature, share keys and encrypted shares. Without the encrypted shares once removed; empty if
+    /// ignored and too long for any committee.
     #[ssz(with = "byte_list")]
     pub shares: Vec<u8>,
 }
 
 impl Registration {
-    /// The most bytes of shares that are kept.
+    /// Size limit of `shares`, in bytes.
     pub const MAX_SHARES: usize = ShareBlob::len_for(13);
 
-    /// Whether nodes know the validator by it.
+    /// Whether it is active or liquidated.
     #[must_use]
     pub const fn is_accepted(&self) -> bool {
         matches!(self.standing, Standing::Active | Standing::Liquidated)
     }
 
-    /// Each operator with the public key of its share. Of no meaning for one that is ignored.
+    /// Each operator with its share's public key. Meaningless for an ignored registration.
     pub fn members(&self) -> impl Iterator<Item = (u64, PublicKeyBytes)> {
         let (keys, _) = self.shares.get(SHARES_PREFIX_LEN..).unwrap_or_default().as_chunks::<KEY_LEN>();
         self.operators.iter().copied().zip(keys.iter().map(|key| PublicKeyBytes(*key)))
@@ -131,12 +133,12 @@ impl Registration {
         Self::public_len_for(self.operators.len())
     }
 
-    /// The same for so many operators.
+    /// Bytes of signature and keys.
     pub(crate) const fn public_len_for(operators: usize) -> usize {
         SHARES_PREFIX_LEN.saturating_add(operators.saturating_mul(KEY_LEN))
     }
 
-    fn has_its_shape(&self) -> bool {
+    fn has_valid_shape(&self) -> bool {
         let is_committee = COMMITTEE_SIZES.contains(&self.operators.len());
         match self.standing {
             Standing::Active | Standing::Liquidated => {
@@ -148,18 +150,18 @@ impl Registration {
     }
 }
 
-/// What a row is about. All registrations of one key have the same.
+/// What a row describes; the same for all registrations of a key.
 pub(crate) type Subject = Vec<u8>;
 
-pub(crate) fn of_operator(id: u64) -> Subject {
+pub(crate) fn operator_subject(id: u64) -> Subject {
     [&[OPERATOR][..], &id.to_be_bytes()].concat()
 }
 
-pub(crate) fn of_validator(key: &PublicKeyBytes) -> Subject {
+pub(crate) fn validator_subject(key: &PublicKeyBytes) -> Subject {
     [&[REGISTRATION][..], &key.0].concat()
 }
 
-pub(crate) fn is_of_cluster(subject: &[u8]) -> bool {
+pub(crate) fn is_cluster_subject(subject: &[u8]) -> bool {
     subject.first() == Some(&CLUSTER)
 }
 
@@ -170,24 +172,24 @@ pub(crate) fn decode<R: Decode>(bytes: &[u8]) -> Result<R, CheckpointError> {
 impl Row {
     pub(crate) fn subject(&self) -> Subject {
         match self {
-            Self::Operator(row) => of_operator(row.id),
+            Self::Operator(row) => operator_subject(row.id),
             Self::Owner(row) => [&[OWNER][..], row.owner.as_slice()].concat(),
             Self::Cluster(row) => {
                 let ids = row.operators.iter().flat_map(|id| id.to_be_bytes());
                 [CLUSTER].into_iter().chain(row.owner.0).chain(ids).collect()
             }
-            Self::Registration(row) => of_validator(&row.key),
+            Self::Registration(row) => validator_subject(&row.key),
         }
     }
 
-    /// Grows from each row of a file to the next.
-    pub(crate) fn rank(&self) -> (Subject, u64, u32) {
+    /// The key by which a file's rows are sorted.
+    pub(crate) fn sort_key(&self) -> (Subject, u64, u32) {
         let (block, position) =
             if let Self::Registration(row) = self { (row.block, row.position) } else { (0, 0) };
         (self.subject(), block, position)
     }
 
-    /// Its kind, and its bytes.
+    /// Returns kind and SSZ.
     pub(crate) fn encode(&self) -> (u8, Vec<u8>) {
         match self {
             Self::Operator(row) => (OPERATOR, row.as_ssz_bytes()),
@@ -229,7 +231,7 @@ impl Row {
                 Ok(Self::Cluster(ClusterRow { owner, operators, tuple }))
             }
             REGISTRATION => {
-                let row = Some(decode::<Registration>(bytes)?).filter(Registration::has_its_shape);
+                let row = Some(decode::<Registration>(bytes)?).filter(Registration::has_valid_shape);
                 row.map(Self::Registration)
                     .ok_or(CheckpointError::Damaged("shares do not match their operators"))
             }

@@ -158,7 +158,7 @@ fn nodes_offer_the_same_blocks_and_bytes_however_they_came_there() {
     slow.append(501, &[(505, Fact::Row(registration(3, 505, Standing::Active)))], (510, hash(0))).unwrap();
     slow.append(501, &[], (500, hash(500))).unwrap();
     read(&slow, 1_100, 70);
-    slow.fold(0).unwrap();
+    slow.merge_tail(0).unwrap();
     assert_eq!(verify(fs::File::open(other.path().join("checkpoints/base")).unwrap()).unwrap().block, 256);
     // From a checkpoint.
     fs::write(third.path().join("taken"), written(one.path(), 512)).unwrap();
@@ -180,7 +180,7 @@ fn a_crash_while_the_base_is_replaced_loses_nothing() {
     read(&archive, 1_000, 100);
     let tail = data.path().join("checkpoints/tail");
     let old = fs::read(&tail).unwrap();
-    archive.fold(0).unwrap();
+    archive.merge_tail(0).unwrap();
     assert!(fs::read(&tail).unwrap().len() < old.len());
     fs::write(&tail, old).unwrap();
     assert_eq!(written(data.path(), 768), at_768());

@@ -1,4 +1,4 @@
-//! What an event changes in the rows.
+//! Row changes caused by events.
 
 use ssz::Encode;
 use types::{Address, PublicKeyBytes};
@@ -9,14 +9,15 @@ use crate::rows::{self, Row, Standing, Subject};
 const OPERATOR_REMOVED: u8 = 16;
 const STANDING: u8 = 17;
 
-/// What an event changes in the rows.
+/// A row change caused by an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fact {
-    /// A registration is added; any other row takes the place of the one before.
+    /// Adds a registration, or replaces the previous row of any other kind.
     Row(Row),
     /// The operator with this id is gone.
     OperatorRemoved(u64),
-    /// What the contract has of this key and owner now stands so. One that was ignored leaves no row when it is removed.
+    /// The new status of this owner's registration of the key. Removing an ignored registration deletes its
+    /// row.
     Standing(PublicKeyBytes, Address, Standing),
 }
 
@@ -24,12 +25,12 @@ impl Fact {
     pub(super) fn subject(&self) -> Subject {
         match self {
             Self::Row(row) => row.subject(),
-            Self::OperatorRemoved(id) => rows::of_operator(*id),
-            Self::Standing(key, ..) => rows::of_validator(key),
+            Self::OperatorRemoved(id) => rows::operator_subject(*id),
+            Self::Standing(key, ..) => rows::validator_subject(key),
         }
     }
 
-    /// Whether what was known of its subject before no longer matters.
+    /// Whether this change supersedes all earlier rows of its subject.
     pub(super) const fn replaces_all(&self) -> bool {
         !matches!(self, Self::Row(Row::Registration(_)) | Self::Standing(..))
     }

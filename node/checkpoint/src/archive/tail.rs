@@ -1,8 +1,9 @@
-//! The file of facts after the base. It only grows, until it is written anew for a later base.
+//! The tail file: the changes since the base. Append-only, until rewritten for a later base.
 //!
-//! A frame is its length (u32), its CRC-32, a kind (u8), a block (u64) and a body. A range of blocks is `BEGIN` with its first block, its facts,
-//! and `END` with its last block and that one's hash; it counts only with its `END`. A range that begins at a block which was read before takes
-//! back all from there on, so a reorganisation is a range without facts. `HASH` names the hash of a block for which checkpoints are offered.
+//! A frame is its length (u32), its CRC-32, a kind (u8), a block (u64) and a body. A range of blocks is
+//! `BEGIN` with its first block, its facts, and `END` with its last block and that block's hash; it counts
+//! only with its `END`. A range that begins at a block already read undoes everything from there on, so a
+//! reorg is a range without facts. `HASH` gives the hash of a block for which checkpoints are offered.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
@@ -30,15 +31,15 @@ struct Frame {
     body: Vec<u8>,
 }
 
-fn put(to: &mut Vec<u8>, kind: u8, block: u64, body: &[u8]) {
+fn write_frame(to: &mut Vec<u8>, kind: u8, block: u64, body: &[u8]) {
     let content = [&[kind], block.to_le_bytes().as_slice(), body].concat();
     to.extend(u32::try_from(content.len()).unwrap_or(u32::MAX).to_le_bytes());
     to.extend(crc32fast::hash(&content).to_le_bytes());
     to.extend(content);
 }
 
-/// The next frame and its length; `None` where there is no whole one.
-fn take(from: &mut impl Read) -> io::Result<Option<(Frame, u64)>> {
+/// Reads a frame and its length; `None` if torn or at the end.
+fn read_frame(from: &mut impl Read) -> io::Result<Option<(Frame, u64)>> {
     let mut fill = |bytes: &mut [u8]| match from.read_exact(bytes) {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
         other => other.map(|()| true),
@@ -56,46 +57,46 @@ fn take(from: &mut impl Read) -> io::Result<Option<(Frame, u64)>> {
     Ok(Some((frame, (content.len() as u64).saturating_add(8))))
 }
 
-/// The frames of a range.
-pub(super) fn range(first: u64, facts: &[(u64, Fact)], (last, hash): Block) -> Vec<u8> {
-    // Every registration of a bulk call tells of the same owner and cluster.
+/// Encodes a block range.
+pub(super) fn encode_range(first: u64, facts: &[(u64, Fact)], (last, hash): Block) -> Vec<u8> {
+    // Bulk registrations repeat owner and cluster rows: keep the last.
     let mut told = HashSet::new();
     let matters =
         |(block, fact): &&(u64, Fact)| !fact.replaces_all() || told.insert((*block, fact.subject()));
     let kept: Vec<_> = facts.iter().rev().filter(matters).collect();
     let mut bytes = Vec::new();
-    put(&mut bytes, BEGIN, first, &[]);
+    write_frame(&mut bytes, BEGIN, first, &[]);
     for (block, fact) in kept.into_iter().rev() {
         let (kind, body) = fact.encode();
-        put(&mut bytes, kind, *block, &body);
+        write_frame(&mut bytes, kind, *block, &body);
     }
-    put(&mut bytes, END, last, hash.as_slice());
+    write_frame(&mut bytes, END, last, hash.as_slice());
     bytes
 }
 
-/// The frame that names a block's hash.
-pub(super) fn hash((block, hash): Block) -> Vec<u8> {
+/// Encodes a block's `HASH` frame.
+pub(super) fn encode_hash((block, hash): Block) -> Vec<u8> {
     let mut bytes = Vec::new();
-    put(&mut bytes, HASH, block, hash.as_slice());
+    write_frame(&mut bytes, HASH, block, hash.as_slice());
     bytes
 }
 
-/// How far base and tail reach.
+/// Extent of base and tail.
 #[derive(Clone, Debug)]
-pub(super) struct Reach {
-    /// The first block that the tail tells of.
+pub(super) struct Extent {
+    /// The first block that the tail covers.
     pub first: u64,
     pub base: Option<Block>,
     /// The last block that was read.
     pub end: Option<Block>,
-    /// Those of the newest blocks that are offered.
+    /// Hashes of the newest offered blocks.
     pub hashes: BTreeMap<u64, Root>,
-    /// Bytes of the tail that count.
+    /// Valid bytes of the tail.
     pub length: u64,
 }
 
-impl Reach {
-    /// Of an empty tail, after a base or from the contract's first block.
+impl Extent {
+    /// For an empty tail after a base or at the contract's first block.
     pub(super) fn new(base: Option<Block>, deploy_block: u64) -> Self {
         let first = base.map_or(deploy_block, |(block, _)| block.saturating_add(1));
         Self { first, base, end: base, hashes: BTreeMap::new(), length: 0 }
@@ -119,16 +120,15 @@ impl Reach {
     }
 }
 
-/// Where a fact stands in the tail.
-pub(super) struct Place {
+/// Location of a fact in the tail.
+pub(super) struct FactLocation {
     pub subject: Subject,
     pub block: u64,
     offset: u64,
     pub length: u64,
 }
 
-impl Place {
-    /// Its frame.
+impl FactLocation {
     pub(super) fn bytes(&self, tail: &File) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; usize::try_from(self.length).map_err(io::Error::other)?];
         tail.read_exact_at(&mut bytes, self.offset)?;
@@ -136,53 +136,59 @@ impl Place {
     }
 
     pub(super) fn fact(&self, tail: &File) -> Result<Fact, CheckpointError> {
-        let (frame, _) = take(&mut self.bytes(tail)?.as_slice())?.ok_or(CheckpointError::NotKept)?;
+        let (frame, _) = read_frame(&mut self.bytes(tail)?.as_slice())?.ok_or(CheckpointError::NotKept)?;
         Fact::decode(frame.kind, &frame.body)
     }
 }
 
-/// Reads a tail that was just opened, up to its first torn frame. `reach` is that of the base. Returns the facts of the present branch, in order.
-pub(super) fn scan(tail: &File, mut reach: Reach) -> Result<(Reach, Vec<Place>), CheckpointError> {
+/// Reads a newly opened tail up to its first torn frame. `extent` is that of the base. Returns the facts of
+/// the current branch, in order.
+pub(super) fn scan(tail: &File, mut extent: Extent) -> Result<(Extent, Vec<FactLocation>), CheckpointError> {
     let mut from = BufReader::with_capacity(BUFFER, tail);
-    let (mut places, mut open, mut first, mut offset) = (Vec::<Place>::new(), Vec::new(), 0, 0_u64);
-    while let Some((Frame { kind, block, body }, length)) = take(&mut from)? {
+    let (mut places, mut open, mut first, mut offset) = (Vec::<FactLocation>::new(), Vec::new(), 0, 0_u64);
+    while let Some((Frame { kind, block, body }, length)) = read_frame(&mut from)? {
         let next = offset.saturating_add(length);
         let named = || Root::try_from(body.as_slice()).map(|hash| (block, hash));
         match kind {
-            BEGIN if block > reach.next() => return Err(CheckpointError::NotKept),
+            BEGIN if block > extent.next() => return Err(CheckpointError::NotKept),
             BEGIN => (first, open) = (block, Vec::new()),
             END => {
                 places.truncate(places.partition_point(|place| place.block < first));
                 places.append(&mut open);
-                reach.note_range(first, named().map_err(|_| CheckpointError::NotKept)?);
-                reach.length = next;
+                extent.note_range(first, named().map_err(|_| CheckpointError::NotKept)?);
+                extent.length = next;
             }
             HASH => {
-                reach.note_hash(named().map_err(|_| CheckpointError::NotKept)?);
-                reach.length = next;
+                extent.note_hash(named().map_err(|_| CheckpointError::NotKept)?);
+                extent.length = next;
             }
-            // After a crash the tail may still have what a new base has.
-            _ if block < reach.first => {}
-            _ => open.push(Place { subject: Fact::decode(kind, &body)?.subject(), block, offset, length }),
+            // After a crash the tail may overlap a newer base.
+            _ if block < extent.first => {}
+            _ => open.push(FactLocation {
+                subject: Fact::decode(kind, &body)?.subject(),
+                block,
+                offset,
+                length,
+            }),
         }
         offset = next;
     }
-    Ok((reach, places))
+    Ok((extent, places))
 }
 
-/// Writes a tail that has only what comes after a base.
+/// Writes a tail with only the facts after the base.
 pub(super) fn rewrite(
     tail: &File,
-    (reach, places): &(Reach, Vec<Place>),
+    (extent, places): &(Extent, Vec<FactLocation>),
     to: &mut impl io::Write,
 ) -> io::Result<()> {
-    let Some((last, last_hash)) = reach.end else { return Ok(()) };
+    let Some((last, last_hash)) = extent.end else { return Ok(()) };
     let mut bytes = Vec::new();
-    put(&mut bytes, BEGIN, reach.first, &[]);
+    write_frame(&mut bytes, BEGIN, extent.first, &[]);
     to.write_all(&std::mem::take(&mut bytes))?;
     places.iter().try_for_each(|place| to.write_all(&place.bytes(tail)?))?;
-    put(&mut bytes, END, last, last_hash.as_slice());
-    bytes.extend(reach.hashes.iter().flat_map(|(block, named)| hash((*block, *named))));
+    write_frame(&mut bytes, END, last, last_hash.as_slice());
+    bytes.extend(extent.hashes.iter().flat_map(|(block, named)| encode_hash((*block, *named))));
     to.write_all(&bytes)?;
     to.flush()
 }

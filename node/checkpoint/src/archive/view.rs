@@ -4,21 +4,21 @@ use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::path::Path;
 
-use super::tail::{self, Block, Place, Reach};
+use super::tail::{self, Block, Extent, FactLocation};
 use super::{BASE, Fact, TAIL};
 use crate::error::CheckpointError;
-use crate::file::{Head, Reader, Sum};
+use crate::file::{Head, Reader, RowHasher};
 use crate::rows::{self, ClusterRow, Row};
 
-/// The open files. Whatever happens to their names, what they had stays.
+/// Open handles to base and tail, unaffected by later renames.
 pub(super) struct View {
     base: Option<File>,
     pub tail: File,
-    /// How far they reach, and the facts in the order of the chain.
-    pub scanned: (Reach, Vec<Place>),
+    /// The blocks covered, and the facts in chain order.
+    pub scanned: (Extent, Vec<FactLocation>),
 }
 
-fn present(path: &Path) -> io::Result<Option<File>> {
+fn open_if_present(path: &Path) -> io::Result<Option<File>> {
     match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         other => other.map(Some),
@@ -26,23 +26,24 @@ fn present(path: &Path) -> io::Result<Option<File>> {
 }
 
 impl View {
-    /// Opens the files. `name` has the chain and the contract that a base must be of.
-    pub(super) fn open(folder: &Path, name: Head, deploy_block: u64) -> Result<Self, CheckpointError> {
-        // The tail first: an older one fits a newer base, but not the other way round.
-        let tail = present(&folder.join(TAIL))?.ok_or(CheckpointError::NotKept)?;
-        let base = present(&folder.join(BASE))?;
+    /// Opens the files. The base must have the chain and contract of `name`.
+    pub(super) fn open(dir: &Path, name: Head, deploy_block: u64) -> Result<Self, CheckpointError> {
+        // Open the tail first: an older tail fits a newer base, but not the reverse.
+        let tail = open_if_present(&dir.join(TAIL))?.ok_or(CheckpointError::NotKept)?;
+        let base = open_if_present(&dir.join(BASE))?;
         let head = base.as_ref().map(Head::read).transpose()?;
         if let Some(Head { chain_id, contract, .. }) = head
             && (chain_id, contract) != (name.chain_id, name.contract)
         {
             return Err(CheckpointError::OtherNetwork { chain_id, contract });
         }
-        let reach = Reach::new(head.map(|head| (head.block, head.block_hash)), deploy_block);
-        let scanned = tail::scan(&tail, reach)?;
+        let extent = Extent::new(head.map(|head| (head.block, head.block_hash)), deploy_block);
+        let scanned = tail::scan(&tail, extent)?;
         Ok(Self { base, tail, scanned })
     }
 
-    /// The clusters of the base, then each change of one. Registrations, which are nearly all of the files, are not read.
+    /// Returns the base's clusters, then every later change. Skips registrations, which are nearly all of the
+    /// files.
     pub(super) fn clusters(&self) -> Result<Vec<ClusterRow>, CheckpointError> {
         let mut clusters = Vec::new();
         if let Some(mut base) = self.base.as_ref() {
@@ -55,7 +56,7 @@ impl View {
                 }
             }
         }
-        for place in self.scanned.1.iter().filter(|place| rows::is_of_cluster(&place.subject)) {
+        for place in self.scanned.1.iter().filter(|place| rows::is_cluster_subject(&place.subject)) {
             if let Fact::Row(Row::Cluster(row)) = place.fact(&self.tail)? {
                 clusters.push(row);
             }
@@ -63,26 +64,26 @@ impl View {
         Ok(clusters)
     }
 
-    /// Writes the rows as of a block, and returns the head that belongs before them.
+    /// Writes the rows as of a block, and returns their checkpoint head.
     pub(super) fn rows(&self, name: Head, at: Block, to: &mut impl Write) -> Result<Head, CheckpointError> {
         let (block, block_hash) = at;
-        let mut sum = Sum::new(Head { block, block_hash, ..name });
+        let mut sum = RowHasher::new(Head { block, block_hash, ..name });
         self.each_row(block, |row| sum.put(row, to))?;
         to.flush()?;
         Ok(sum.head())
     }
 
-    /// Gives the rows as of a block, in the order of a file.
+    /// Visits the rows as of a block, in file order.
     pub(super) fn each_row(
         &self,
         block: u64,
         mut put: impl FnMut(&Row) -> io::Result<()>,
     ) -> Result<(), CheckpointError> {
-        let (reach, places) = &self.scanned;
-        if block.saturating_add(1) < reach.first || block >= reach.next() {
+        let (extent, places) = &self.scanned;
+        if block.saturating_add(1) < extent.first || block >= extent.next() {
             return Err(CheckpointError::Block(block));
         }
-        let mut places: Vec<&Place> = places.iter().filter(|place| place.block <= block).collect();
+        let mut places: Vec<&FactLocation> = places.iter().filter(|place| place.block <= block).collect();
         places.sort_by(|one, other| one.subject.cmp(&other.subject));
         let base = self.base.as_ref().map(|mut file| {
             file.rewind()?;

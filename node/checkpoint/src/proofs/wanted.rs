@@ -1,4 +1,5 @@
-//! What the rows of a checkpoint need a proof of: each registration that is not removed, and each fee recipient that is not its owner.
+//! Which checkpoint rows need a proof: each registration that is not removed, and each fee recipient other
+//! than the owner.
 //!
 //! A registration takes 24 bytes here, so those of a whole network are a few megabytes.
 
@@ -18,10 +19,11 @@ use crate::error::CheckpointError;
 use crate::file::{Head, Reader};
 use crate::rows::{Registration, Row, Standing};
 
-/// Stands for owner, key, operators and shares. It only chooses among proofs: whoever signs compares the event itself.
-type Mark = [u8; 16];
+/// Short hash of owner, key, operators and shares. Only selects proofs: the event itself is compared before
+/// signing.
+type Fingerprint = [u8; 16];
 
-fn mark(owner: Address, key: &[u8], operators: &[u64], shares: &[u8]) -> Mark {
+fn fingerprint(owner: Address, key: &[u8], operators: &[u64], shares: &[u8]) -> Fingerprint {
     let fields = (owner, key.to_vec(), operators.to_vec(), Bytes::copy_from_slice(shares));
     digest(&SHA256, &fields.as_ssz_bytes()).as_ref().first_chunk().copied().unwrap_or_default()
 }
@@ -31,11 +33,11 @@ fn mark(owner: Address, key: &[u8], operators: &[u64], shares: &[u8]) -> Mark {
 pub struct Coverage {
     /// Registrations that are not removed.
     pub registrations: usize,
-    /// Those with a proof.
+    /// Number with proofs.
     pub proven_registrations: usize,
     /// Owners whose fee recipient is another address.
     pub fee_recipients: usize,
-    /// Those with a proof.
+    /// Number with proofs.
     pub proven_fee_recipients: usize,
 }
 
@@ -47,17 +49,17 @@ impl Coverage {
     }
 }
 
-/// What has no proof yet.
+/// Proofs still missing.
 #[derive(Clone, Debug)]
 pub struct Wanted {
     contract: Address,
-    /// No later block proves anything.
+    /// Later proofs are ignored.
     last: u64,
-    /// With their blocks.
-    registrations: BTreeSet<(u64, Mark)>,
+    /// Block and hash.
+    registrations: BTreeSet<(u64, Fingerprint)>,
     /// By owner.
     recipients: BTreeMap<Address, Address>,
-    /// How many of each there were.
+    /// Initial sizes of both sets.
     all: (usize, usize),
 }
 
@@ -71,7 +73,7 @@ impl Wanted {
             Row::Owner(row) if row.fee_recipient != row.owner => {
                 self.recipients.insert(row.owner, row.fee_recipient);
             }
-            // Also one that nodes ignore: a false checkpoint could say so of a share's first registration.
+            // Include ignored ones: a forged checkpoint could list a share's first registration as such.
             Row::Registration(row) if row.standing != Standing::Removed => self.add_registration(row),
             Row::Operator(_) | Row::Owner(_) | Row::Cluster(_) | Row::Registration(_) => {}
         }
@@ -79,26 +81,28 @@ impl Wanted {
 
     fn add_registration(&mut self, row: &Registration) {
         if row.block <= self.last {
-            self.registrations.insert((row.block, mark(row.owner, &row.key.0, &row.operators, &row.shares)));
+            self.registrations
+                .insert((row.block, fingerprint(row.owner, &row.key.0, &row.operators, &row.shares)));
         }
     }
 
-    fn counted(self) -> Self {
+    fn with_totals(self) -> Self {
         Self { all: (self.registrations.len(), self.recipients.len()), ..self }
     }
 
-    /// All of one of an archive's checkpoints.
+    /// Lists all proofs a checkpoint needs.
     ///
     /// # Errors
-    /// The archive has it no more.
+    /// The archive lacks its block.
     pub fn of(archive: &Archive, head: &Head) -> Result<Self, CheckpointError> {
         let mut wanted = Self::new(head.contract, head.block);
         archive.each_row(head.block, |row| wanted.add(row))?;
-        Ok(wanted.counted())
+        Ok(wanted.with_totals())
     }
 
-    /// What one operator needs for a checkpoint of block `last`: its registrations, and all fee recipients, since any owner may come to it. If the
-    /// archive's rows are all of later blocks, a removed registration may have stood then.
+    /// Lists the proofs one operator needs at block `last`: its registrations, and all fee recipients, since
+    /// any owner may choose it. If the archive starts after `last`, removed registrations count too: they may
+    /// have been active.
     ///
     /// # Errors
     /// The archive is not whole.
@@ -114,19 +118,19 @@ impl Wanted {
             Row::Registration(row) if block > last => wanted.add_registration(row),
             Row::Operator(_) | Row::Owner(_) | Row::Cluster(_) | Row::Registration(_) => wanted.add(row),
         })?;
-        Ok(wanted.counted())
+        Ok(wanted.with_totals())
     }
 
-    /// [Verifies](crate::verify) a file, and leaves what the proofs after its rows do not claim.
+    /// [Verifies](crate::verify) a file; returns its head and the proofs that it lacks.
     ///
     /// # Errors
-    /// What is wrong with its head or its rows.
+    /// The head or the rows are invalid.
     pub fn of_file(from: impl Read) -> Result<(Head, Self), CheckpointError> {
         let mut reader = Reader::new(from)?;
         let head = reader.head();
         let mut wanted = Self::new(head.contract, head.block);
         reader.try_for_each(|row| row.map(|row| wanted.add(&row)))?;
-        let mut wanted = wanted.counted();
+        let mut wanted = wanted.with_totals();
         for proof in reader.proofs() {
             wanted.tick_off(&proof);
         }
@@ -140,11 +144,11 @@ impl Wanted {
         !registrations.is_empty() || !owners.is_empty()
     }
 
-    /// The same, and that is wanted no more.
+    /// Ticks off a proof's claims, if any.
     pub fn tick_off(&mut self, proof: &ReceiptProof) -> bool {
         let (registrations, owners) = self.claims(proof);
-        for mark in &registrations {
-            self.registrations.remove(&(proof.block, *mark));
+        for fingerprint in &registrations {
+            self.registrations.remove(&(proof.block, *fingerprint));
         }
         for owner in &owners {
             self.recipients.remove(owner);
@@ -153,16 +157,21 @@ impl Wanted {
     }
 
     /// The wanted registrations in a proof, and the owners whose wanted fee recipient it has.
-    fn claims(&self, proof: &ReceiptProof) -> (Vec<Mark>, Vec<Address>) {
+    fn claims(&self, proof: &ReceiptProof) -> (Vec<Fingerprint>, Vec<Address>) {
         let (mut registrations, mut owners) = (Vec::new(), Vec::new());
         for event in claimed_events(proof, self.contract).iter().filter(|_| proof.block <= self.last) {
             if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event {
-                // A row has nothing of shares that are too long, and a removed one only their public part.
+                // Rows omit oversized shares, and keep only the public part for a removed validator.
                 let kept = if shares.len() <= Registration::MAX_SHARES { shares.as_slice() } else { &[] };
                 let public = shares.get(..Registration::public_len_for(operator_ids.len()));
-                let marks =
-                    public.into_iter().chain([kept]).map(|part| mark(*owner, public_key, operator_ids, part));
-                registrations.extend(marks.filter(|mark| self.registrations.contains(&(proof.block, *mark))));
+                let fingerprints = public
+                    .into_iter()
+                    .chain([kept])
+                    .map(|part| fingerprint(*owner, public_key, operator_ids, part));
+                registrations.extend(
+                    fingerprints
+                        .filter(|fingerprint| self.registrations.contains(&(proof.block, *fingerprint))),
+                );
             }
             if let RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } = event
                 && self.needs_recipient(*owner, *recipient)
@@ -173,7 +182,7 @@ impl Wanted {
         (registrations, owners)
     }
 
-    /// Whether this choice of an owner is wanted.
+    /// Whether this fee recipient needs a proof.
     #[must_use]
     pub fn needs_recipient(&self, owner: Address, recipient: Address) -> bool {
         self.recipients.get(&owner) == Some(&recipient)
@@ -191,7 +200,7 @@ impl Wanted {
         self.registrations.iter().map(|(block, _)| *block).collect()
     }
 
-    /// How much is ticked off.
+    /// Progress so far.
     #[must_use]
     pub fn coverage(&self) -> Coverage {
         let (registrations, fee_recipients) = self.all;
