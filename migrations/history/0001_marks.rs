@@ -1,5 +1,5 @@
-//! Schema 1 of `history`. Integers in keys are big-endian, so that key order is number order; integers in values are
-//! little-endian.
+//! Schema 1 of `history`. Integers in keys are big-endian, so that key order is number order; integers in
+//! values are little-endian.
 //!
 //! | Table | Key | Value |
 //! |---|---|---|
@@ -9,8 +9,8 @@
 //! | `proposals` | share key 48, slot u64, signing root 32 | empty |
 //! | `started` | committee id 32, role i32 (big-endian) | slot u64 |
 //!
-//! The signing root is part of the key, so that two different votes for one target would stand as two rows: that there
-//! never are two can be shown from the file.
+//! The signing root is part of the key, so two different attestations for one target would be two rows: the
+//! file can prove that there are none.
 
 use crate::lineage::{Step, no_rows_yet};
 

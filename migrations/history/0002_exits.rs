@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `exits` | validator key 48 | slot of the duty u64 (little-endian) |
 //!
-//! A row stands from the moment the contract's event is known until the exit is at a beacon node or given up.
+//! A row exists from when the contract event is seen until the exit reaches a beacon node or is given up.
 
 use crate::lineage::{Step, no_rows_yet};
 

@@ -2,9 +2,10 @@
 //!
 //! | Table | Key | Value |
 //! |---|---|---|
-//! | `binding` | `group` | number of the group, fencing number and sequence number, each u64 (little-endian) |
+//! | `binding` | `group` | group number, fencing number and sequence number, each u64 (little-endian) |
 //!
-//! A version that does not know this row would sign beside the group. The schema number makes it refuse the file.
+//! A version that does not know this row would sign beside the group. The schema number makes it refuse the
+//! file.
 
 use crate::lineage::{Step, no_rows_yet};
 

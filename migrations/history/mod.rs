@@ -1,4 +1,5 @@
-//! Lineage of the `history` file: what was signed, the marks below which nothing is signed again, and exits in flight.
+//! Schema steps of the slashing protection database, `history`: signing records, watermarks and pending
+//! exits.
 
 use crate::lineage::{DatabaseFile, Lineage, Table};
 
@@ -9,19 +10,20 @@ mod step_0002;
 #[path = "0003_groups.rs"]
 mod step_0003;
 
-/// The steps of the history file.
+/// Schema steps of `history`.
 pub static LINEAGE: Lineage =
     Lineage { file: DatabaseFile::History, steps: &[step_0001::STEP, step_0002::STEP, step_0003::STEP] };
 
-/// Tables of the history file; the steps tell their layout.
+/// Tables of `history`; the steps document their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum HistoryTable {
-    /// The chain these signatures belong to. Beside the row of schema 1 there may be `clock`, how it counts its slots: genesis time in Unix seconds,
-    /// milliseconds of a slot, slots of an epoch, each u64. An empty row `restored` stands from a restore until the node knows that it runs alone.
-    /// There may be `last_slot`, the last slot in which the node may have sent a message, u64.
-    /// In a standby group there is `group` (schema 3). Each slashing brake is a row `brake/`, owner 20, validator key 48: released u8 (0 or 1).
+    /// The chain that the signatures belong to. Besides schema 1's row there may be `clock`, the chain's slot
+    /// timing: genesis time in Unix seconds, milliseconds per slot, slots per epoch, each u64. An empty row
+    /// `restored` exists from a restore until the node has ruled out a duplicate instance. `last_slot`, if
+    /// present, is the last slot in which the node may have sent a message, u64. A standby group adds `group`
+    /// (schema 3). A slashing brake is a row `brake/`, owner 20, validator key 48: released u8 (0 or 1).
     Binding,
-    /// Highest source, target and block slot of each share.
+    /// Each share's source, target and slot watermarks.
     Marks,
     /// Attestations signed, one row per share, target and signing root.
     Attestations,

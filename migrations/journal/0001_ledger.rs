@@ -1,5 +1,5 @@
-//! Schema 1 of `journal`. Integers in keys are big-endian, so that key order is number order; values are JSON documents,
-//! because they are read by people and by subscribers and carry their own field names.
+//! Schema 1 of `journal`. Integers in keys are big-endian, so that key order is number order; values are JSON
+//! documents, because they are read by people and by subscribers and carry their own field names.
 //!
 //! | Table | Key | Value |
 //! |---|---|---|

@@ -1,4 +1,4 @@
-//! Lineage of the `journal` file: duty records and the event log.
+//! Schema steps of `journal`: duty records and the event log.
 
 use crate::lineage::{DatabaseFile, Lineage, Table};
 
@@ -9,14 +9,14 @@ mod step_0002;
 #[path = "0003_archive.rs"]
 mod step_0003;
 
-/// The steps of the journal file.
+/// Schema steps of `journal`.
 pub static LINEAGE: Lineage =
     Lineage { file: DatabaseFile::Journal, steps: &[step_0001::STEP, step_0002::STEP, step_0003::STEP] };
 
-/// Tables of the journal file; the steps tell their layout.
+/// Tables of `journal`; the steps document their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JournalTable {
-    /// Duties of the last slots; older ones are in files beside the engine.
+    /// Recent duty records; older ones are in the journal's archive files.
     Duties,
     /// Events for subscribers, in order.
     Events,
@@ -24,11 +24,11 @@ pub enum JournalTable {
     Cursors,
     /// Reserved for notes on peers; nothing writes it.
     Peers,
-    /// The place of each event, by its id.
+    /// Sequence numbers, by event id.
     Ids,
     /// Contract events that the event log knows to be in the chain.
     Logs,
-    /// States whose changes are events.
+    /// Last reported state, by entity.
     States,
     /// Events that a subscriber refused.
     Letters,

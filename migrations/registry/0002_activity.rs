@@ -1,10 +1,11 @@
-//! Schema 2 of `registry`: the newest contract events. Every other table is as [schema 1](super::step_0001) lays it out.
+//! Schema 2 of `registry`: the newest contract events. Every other table is as [schema 1](super::step_0001)
+//! lays it out.
 //!
 //! | Table | Key | Value, JSON |
 //! |---|---|---|
 //! | `activity` | block u64, log index u64 | block hash, time, and what the event did |
-//! | `cursor` | `activity` | first and highest block that `activity` covers; without this row it begins after the cursor |
-//! | `cursor` | `repair` | what a second reading corrected last |
+//! | `cursor` | `activity` | first and highest block covered; if absent, it begins after the cursor |
+//! | `cursor` | `repair` | the latest correction made by a resync |
 
 use crate::lineage::{Step, no_rows_yet};
 

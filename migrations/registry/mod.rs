@@ -1,4 +1,4 @@
-//! Lineage of the `registry` file: the cluster state as the contract's log tells it, and how far it was read.
+//! Schema steps of `registry`: the cluster state built from contract events, and the last block applied.
 
 use crate::lineage::{DatabaseFile, Lineage, Table};
 
@@ -7,27 +7,28 @@ mod step_0001;
 #[path = "0002_activity.rs"]
 mod step_0002;
 
-/// The steps of the registry file.
+/// Schema steps of `registry`.
 pub static LINEAGE: Lineage =
     Lineage { file: DatabaseFile::Registry, steps: &[step_0001::STEP, step_0002::STEP] };
 
-/// Tables of the registry file; the steps tell their layout.
+/// Tables of `registry`; the steps document their layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RegistryTable {
     /// Facts that bind the file to one chain, contract and operator key.
     Binding,
-    /// The block up to which everything is applied. Beside it, under keys of their own that older versions leave alone: `proven`, the same block where every
-    /// block up to it was held against its header, and `first reading`, empty, while the chain is read for the first time.
+    /// The last fully applied block. Two more rows, which older versions ignore: `proven`, the same block if
+    /// all blocks up to it were verified against their headers, and `first reading`, empty, which exists
+    /// during the initial sync.
     Cursor,
     /// Registered operators.
     Operators,
     /// Registered validators.
     Validators,
-    /// Our own encrypted share of validators.
+    /// Our encrypted key share, by validator.
     Shares,
     /// Fee recipient and nonce of each owner.
     Owners,
-    /// Hash and inverse changes of recent blocks.
+    /// Hashes and undo records of recent blocks.
     Undo,
     /// Events that were skipped, with the reason.
     Skipped,

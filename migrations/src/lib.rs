@@ -1,15 +1,16 @@
 //! Numbered, append-only schema steps, one lineage per database file.
 //!
-//! A lineage is the schema history of one file: `registry`, `history` or `journal`. Its steps are numbered from 1 without
-//! gaps, each in a file of its own beside a page that tells the layout of every table (`registry/0001_rows.rs`, ...).
-//! A step that has been released is never edited, reordered or removed: a changed layout is a new step.
+//! A lineage is the schema history of one file: `registry`, `history` or `journal`. Its steps are numbered
+//! from 1 without gaps, each in its own source file, which documents the table layouts
+//! (`registry/0001_rows.rs`, ...). A step that has been released is never edited, reordered or removed: a
+//! changed layout is a new step.
 //!
-//! For every step `fixtures/NNNN.fixture` holds a small file as a node of that schema left it on disk. A test in
-//! `store` opens each of them with the present binary and reads every row after the migration, so that an upgrade
-//! from any released version is tried for ever.
+//! For every step, `fixtures/NNNN.fixture` holds a small database as a node of that schema left it on disk. A
+//! test in `store` opens each with the current code and reads every row after the migration, so upgrades from
+//! every released version stay tested.
 //!
-//! Steps work on plain bytes through the port [`Rows`]: this crate knows no engine and no type of the other crates,
-//! because those change and a released step must not.
+//! Steps work on plain bytes through the trait [`Rows`]: this crate uses no storage engine and no type of the
+//! other crates, because those change and a released step must not.
 
 mod lineage;
 

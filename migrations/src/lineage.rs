@@ -1,4 +1,4 @@
-//! What a lineage is made of: the file, its steps, and the port through which a step rewrites rows.
+//! A database's schema history: its file, its steps, and the trait with which steps rewrite rows.
 
 use std::error::Error;
 use std::fmt;
@@ -8,7 +8,7 @@ use std::fmt;
 pub enum DatabaseFile {
     /// Cluster state from the contract: rebuilt from the chain when lost.
     Registry,
-    /// Signing marks and records: irreplaceable.
+    /// Slashing protection data: irreplaceable.
     History,
     /// Duty records and the event log: only past records are lost with it.
     Journal,
@@ -25,7 +25,8 @@ impl DatabaseFile {
         }
     }
 
-    /// The words before "database" in messages. File names and log fields use [`Self::name`], as `Display` does.
+    /// The words before "database" in messages. File names and log fields use [`Self::name`], as `Display`
+    /// does.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
@@ -45,13 +46,14 @@ impl fmt::Display for DatabaseFile {
 pub struct Step {
     /// Position in the lineage, from 1.
     pub number: u32,
-    /// Short name, the one in the step's file name.
+    /// Short name, as in the step's file name.
     pub name: &'static str,
-    /// Rewrites the rows. Everything it does becomes durable in one commit together with the new schema number.
+    /// Rewrites the rows. Everything it does becomes durable in one commit together with the new schema
+    /// number.
     pub apply: fn(&mut dyn Rows) -> Result<(), StepError>,
 }
 
-/// All steps of one file, oldest first.
+/// A file's schema steps, in order.
 pub struct Lineage {
     /// The file that the steps apply to.
     pub file: DatabaseFile,
@@ -72,9 +74,10 @@ impl Lineage {
     }
 }
 
-/// The tables of one file as the present code uses them. Steps name tables by text instead, since a table may go.
+/// The tables of one database in the current schema. Steps name tables by string, since a table may be
+/// dropped.
 pub trait Table: Copy + fmt::Debug + Send + Sync + 'static {
-    /// The lineage that shaped these tables.
+    /// The schema history of these tables.
     const LINEAGE: &'static Lineage;
     /// Every table of the newest schema.
     const ALL: &'static [Self];
@@ -85,10 +88,10 @@ pub trait Table: Copy + fmt::Debug + Send + Sync + 'static {
 /// Key and value of one row.
 pub type Row = (Vec<u8>, Vec<u8>);
 
-/// Whatever an engine has to say when a step cannot read its rows.
+/// A storage engine error that a migration step ran into.
 pub type RowsError = Box<dyn Error + Send + Sync>;
 
-/// What a step may do to a file. Reads see the step's own writes.
+/// Row access for a migration step. Reads see its own writes.
 pub trait Rows {
     /// The value of `key` in `table`.
     ///
@@ -121,17 +124,17 @@ pub enum StepError {
     /// The engine failed.
     #[error("the database engine failed: {0}")]
     Engine(#[from] RowsError),
-    /// A row is not laid out as the older schema says.
+    /// A row does not have the older schema's layout.
     #[error("a row of table `{table}` is not {expected}")]
     Layout {
         /// The table of the row.
         table: &'static str,
-        /// What the older schema promises.
+        /// The layout that was expected.
         expected: &'static str,
     },
 }
 
-/// A step that only gives tables a meaning: engines create them at the first write.
+/// A no-op step that only introduces tables, which are created on the first write.
 pub(crate) fn no_rows_yet(_rows: &mut dyn Rows) -> Result<(), StepError> {
     Ok(())
 }
