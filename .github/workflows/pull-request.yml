@@ -1,4 +1,4 @@
-# What `.ci/run` checks, as three jobs side by side. It runs the code of strangers, so it has no secret and can only read.
+# What `.ci/run` checks, as three jobs side by side, and the manual as a book. It runs the code of strangers, so it has no secret and can only read.
 name: Checks
 
 on:
@@ -62,3 +62,17 @@ jobs:
           scripts/setup
           scripts/vectors
       - run: scripts/test --part ${{ matrix.part }}
+
+  book:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - run: cargo install --locked mdbook --version 0.5.2
+      - run: scripts/book
+      - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
+        with:
+          name: manual
+          path: target/book
