@@ -329,7 +329,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "A proposal failed at {{ $labels.instance }}"
-          description: "`capstan duties --failed --role proposer` names the reason and what to do before the next one."
+          description: "`capstan duties --failed --role proposer` names the slot, and `capstan duty SLOT` what to do before the next one."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposalfailed'
 
       - alert: CapstanProposalLost
@@ -360,7 +360,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the duties of {{ $labels.instance }} fail"
-          description: "`capstan duties --failed` names the reasons and what to do about each."
+          description: "`capstan duties --failed` names the reasons, and `capstan duty SLOT` what to do."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandutiesfail'
 
       - alert: CapstanNoDuties
@@ -700,7 +700,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Proposer preferences failed at {{ $labels.instance }}: {{ $labels.reason }}"
-          description: "Without them a block has no bids, and may pay another address. `capstan duties --failed --role proposer_preferences` says what to do."
+          description: "Without them a block has no bids, and may pay another address. `capstan duties --failed --role proposer_preferences` says why."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanpreferencesfail'
 
       - alert: CapstanRegistrationsFail
@@ -711,7 +711,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Most builder registrations of {{ $labels.instance }} fail"
-          description: "Relays learn of no new validator or fee recipient. `capstan duties --failed --role validator_registration` says what to do."
+          description: "Relays learn of no new validator or fee recipient. `capstan duties --failed --role validator_registration` says why."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanregistrationsfail'
 
       - alert: CapstanRegistrationsDiffer
