@@ -25,7 +25,6 @@ use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
-use crate::committee::duties::deferrable::batching_delay;
 use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::routes::Mailboxes;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
@@ -63,6 +62,7 @@ use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
 use crate::state::registry_view::GossipRegistryView;
 use crate::state::subscriptions::GossipSubscriptions;
+use crate::state::urgency::batching_delay;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 

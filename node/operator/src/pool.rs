@@ -13,7 +13,6 @@ use std::time::Duration;
 use common::sync::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, oneshot};
-use types::RunnerRole;
 
 /// The priority of a crypto pool job. Free threads take jobs in the order of these variants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,33 +21,14 @@ pub(crate) enum Priority {
     First,
     /// Work for the other duties, such as aggregation. It runs only when no `First` job is queued.
     Later,
-    /// Work for clusters that are new or whose attestations have been failing. Their block proposals keep the
-    /// highest priority.
+    /// Work for clusters that are new or whose attestations have been failing.
     Unproven,
-    /// Work for the validator owners that the operator has configured to be served last. Their block
-    /// proposals keep the highest priority.
+    /// Work for the validator owners that the operator has configured to be served last.
     Last,
 }
 
 /// The number of variants of [`Priority`].
 const PRIORITIES: usize = 4;
-
-impl Priority {
-    /// Returns the crypto pool priority of a duty role. Attestations and blocks go first because they earn
-    /// rewards, whereas a missed aggregate costs its validator nothing.
-    pub(crate) const fn for_role(role: RunnerRole) -> Self {
-        match role {
-            RunnerRole::Committee | RunnerRole::Proposer | RunnerRole::PayloadAttester => Self::First,
-            RunnerRole::Aggregator
-            | RunnerRole::SyncCommitteeContribution
-            | RunnerRole::AggregatorCommittee
-            | RunnerRole::ValidatorRegistration
-            | RunnerRole::VoluntaryExit
-            | RunnerRole::ProposerPreferences
-            | RunnerRole::Other(_) => Self::Later,
-        }
-    }
-}
 
 /// The error returned when a crypto pool job gives no result, because the node is shutting down or the job
 /// panicked.
@@ -196,33 +176,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_attestation_overtakes_everything_that_can_wait() {
+    fn jobs_run_by_priority_and_then_in_order_of_arrival() {
         let threads = PriorityThreads::start("test", 1).unwrap();
         let ((stall, stalled), (done, order)) =
-            (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(3));
+            (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(5));
         threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
-        for role in [RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution, RunnerRole::Committee] {
+        let jobs = [Priority::Last, Priority::Unproven, Priority::Later, Priority::Later, Priority::First];
+        for (job, priority) in jobs.into_iter().enumerate() {
             let done = done.clone();
-            threads.spawn(Priority::for_role(role), move || done.send(role).unwrap());
+            threads.spawn(priority, move || done.send(job).unwrap());
         }
         drop((stall, done));
-        let expected = [RunnerRole::Committee, RunnerRole::Aggregator, RunnerRole::SyncCommitteeContribution];
-        assert_eq!(order.iter().collect::<Vec<_>>(), expected);
-    }
-
-    #[test]
-    fn lower_ranks_get_a_thread_when_nothing_else_waits() {
-        let threads = PriorityThreads::start("test", 1).unwrap();
-        let ((stall, stalled), (done, order)) =
-            (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(4));
-        threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
-        let all = [Priority::First, Priority::Later, Priority::Unproven, Priority::Last];
-        for priority in all.into_iter().rev() {
-            let done = done.clone();
-            threads.spawn(priority, move || done.send(priority).unwrap());
-        }
-        drop((stall, done));
-        assert_eq!(order.iter().collect::<Vec<_>>(), all);
+        assert_eq!(order.iter().collect::<Vec<_>>(), [4, 2, 3, 1, 0]);
     }
 
     #[tokio::test]

@@ -22,4 +22,5 @@ pub(crate) mod subscriptions;
 pub(crate) mod sync_membership;
 #[cfg(test)]
 mod tests;
+pub(crate) mod urgency;
 pub(crate) mod validator_statuses;

@@ -36,8 +36,9 @@ use crate::state::costs::ClusterCosts;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::exits::ExitTracker;
 use crate::state::preferences::PreferencesCache;
-use crate::state::ranks::{ClusterPriorities, PriorityTier};
+use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
+use crate::state::urgency::{Pace, Urgency};
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// The services and state that all committee tasks share: clock, keys, network, beacon nodes, duty records
@@ -112,22 +113,13 @@ impl Context {
             .saturating_sub(self.clock.slot_start_ms(slot))
     }
 
-    /// Makes the partial signatures of one duty, and returns them in the order requested. If `can_wait`, they
-    /// are made in one batch with other duties' signatures.
-    ///
-    /// Low-priority validators (of new or failing clusters, for example) are always signed for separately. A
-    /// running batch cannot be interrupted, so their signatures in it could delay an attestation.
-    pub(crate) async fn sign_partials(
-        &self,
-        job: SignJob,
-        can_wait: bool,
-        rank: PriorityTier,
-    ) -> Vec<SignResult> {
-        if rank != PriorityTier::Established {
-            let _turn = self.precedence.acquire_permit(rank).await;
-            let priority = rank.pool_priority(Priority::Later);
-            self.signer.sign_batch(vec![job], priority).await.pop().unwrap_or_default()
-        } else if can_wait {
+    /// Makes the partial signatures of one duty, and returns them in the order requested.
+    pub(crate) async fn sign_partials(&self, job: SignJob, urgency: Urgency) -> Vec<SignResult> {
+        if urgency.is_throttled() {
+            // The permits of `Pace::Now` are kept for messages, for which a committee's task waits.
+            let _turn = self.precedence.acquire_permit(Urgency { pace: Pace::Soon, ..urgency }).await;
+            self.signer.sign_batch(vec![job], urgency.priority()).await.pop().unwrap_or_default()
+        } else if urgency.is_batched() {
             self.signing.request(job).await.unwrap_or_default()
         } else {
             self.signer.sign_urgent_job(job).await

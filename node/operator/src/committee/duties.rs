@@ -2,7 +2,6 @@
 
 pub(crate) mod advance;
 pub(crate) mod deadlines;
-pub(crate) mod deferrable;
 pub(crate) mod lifecycle;
 pub(crate) mod outcomes;
 pub(crate) mod precedence;

@@ -27,7 +27,7 @@ use crate::committee::messages::outbox::Outbox;
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, DutyId, DutyRun, WeakMailbox};
 use crate::drops::DropReason;
-use crate::pool::Priority;
+use crate::state::urgency::{Pace, Work};
 
 /// Executes one committee's effects: performs the I/O (sign, publish, set a timer, submit) that the duty
 /// runners request.
@@ -54,8 +54,8 @@ pub(crate) struct InputOrigin<'a> {
     /// A reservation that makes the next batch of beacon node submissions wait for this duty. Present if the
     /// runner's input contains a committee duty's recombined signatures.
     pub submit_reservation: Option<&'a Reservation>,
-    /// Whether the partial signatures in this input may be broadcast with low priority.
-    pub is_deferrable: bool,
+    /// The part of the duty that the input belongs to, which decides how urgent its messages are.
+    pub work: Work,
     /// Whether the duty's attestation data have arrived in time, have arrived late, or are still missing.
     pub data: DataArrival,
 }
@@ -117,7 +117,7 @@ impl EffectExecutor {
                 self.outbox.drop_rounds_before(id, round);
                 self.start_round_timer(run, round);
             }
-            Effect::Broadcast(message) => return self.send_message(run, message, origin.is_deferrable).await,
+            Effect::Broadcast(message) => return self.send_message(run, message, origin.work).await,
             Effect::PublishDecided(message) => {
                 // Ignore a failure to publish the QBFT decided message. The other operators do not depend on
                 // it, because each builds its own from the commit messages.
@@ -158,7 +158,7 @@ impl EffectExecutor {
         &mut self,
         run: &mut DutyRun,
         message: qbft::UnsignedMessage,
-        is_deferrable: bool,
+        work: Work,
     ) -> EffectResult {
         let id = run.id;
         if let Some(head) = self.stalled_head(id, &message) {
@@ -176,13 +176,13 @@ impl EffectExecutor {
         if id.role() == RunnerRole::VoluntaryExit {
             self.exits.on_partial_sent(id, message.clone());
         }
-        let message = OutgoingMsg::new(run, message, is_deferrable);
-        if is_deferrable || Priority::for_role(id.role()) == Priority::Later {
+        let message = OutgoingMsg::new(run, message, work);
+        if message.urgency.pace != Pace::Now {
             self.outbox.push(message);
             return EffectResult::Nothing;
         }
         let began = Instant::now();
-        let sent = self.broadcaster.broadcast(vec![message], Priority::First).await.pop();
+        let sent = self.broadcaster.broadcast(vec![message]).await.pop();
         self.context.record_send_time(run, began.elapsed());
         sent.map_or(EffectResult::Nothing, |(_, sent)| EffectResult::Input(Input::Message(sent)))
     }

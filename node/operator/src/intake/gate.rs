@@ -23,6 +23,7 @@ use validation::claimed_id;
 use super::queue::{BOUNDS, ExceededLimit, FairQueue, RELAY_BOUNDS};
 use crate::pool::{CryptoPool, Priority, PriorityThreads};
 use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Urgency, Work};
 
 /// Maximum number of messages for our duties that one validation job handles before it yields its thread.
 /// This is about a millisecond of work.
@@ -60,12 +61,10 @@ pub trait MessageHandler: Send + Sync + 'static {
 /// The priority queues in which incoming gossip messages wait for a thread to validate them.
 pub struct ValidationQueues<P: MessageHandler> {
     handler: Arc<P>,
-    own: Arc<ValidationQueue<P>>,
-    own_later: Arc<ValidationQueue<P>>,
-    unproven: Arc<ValidationQueue<P>>,
-    last: Arc<ValidationQueue<P>>,
-    relayed: Arc<ValidationQueue<P>>,
-    relayed_later: Arc<ValidationQueue<P>>,
+    /// The lanes of our own duties, indexed by [`Priority`].
+    own: [Arc<ValidationQueue<P>>; 4],
+    /// The lanes of relayed messages: attestations and blocks, and the rest.
+    relayed: [Arc<ValidationQueue<P>>; 2],
 }
 
 impl<P: MessageHandler> ValidationQueues<P> {
@@ -83,13 +82,12 @@ impl<P: MessageHandler> ValidationQueues<P> {
                 state: Mutex::new(QueueState { queue: FairQueue::new(bounds), jobs: 0 }),
             })
         };
-        let own = lane(Arc::clone(&pool.duties), Priority::First, BOUNDS, Vec::new());
-        let [own_later, unproven, last] = [Priority::Later, Priority::Unproven, Priority::Last]
+        let own = [Priority::First, Priority::Later, Priority::Unproven, Priority::Last]
             .map(|priority| lane(Arc::clone(&pool.duties), priority, BOUNDS, Vec::new()));
-        let relayed = lane(Arc::clone(&pool.relay), Priority::First, RELAY_BOUNDS, vec![Arc::clone(&own)]);
-        let before = vec![Arc::clone(&own), Arc::clone(&relayed)];
-        let relayed_later = lane(pool.relay, Priority::Later, RELAY_BOUNDS, before);
-        Self { handler, own, own_later, unproven, last, relayed, relayed_later }
+        let first = lane(Arc::clone(&pool.relay), Priority::First, RELAY_BOUNDS, vec![Arc::clone(&own[0])]);
+        let later =
+            lane(pool.relay, Priority::Later, RELAY_BOUNDS, vec![Arc::clone(&own[0]), Arc::clone(&first)]);
+        Self { handler, own, relayed: [first, later] }
     }
 
     /// Queues a gossip message for validation. `peer` is the id of the forwarding peer, and `data` is the
@@ -98,14 +96,11 @@ impl<P: MessageHandler> ValidationQueues<P> {
         let id = claimed_id(data);
         let is_own = id.as_ref().is_some_and(|id| self.handler.is_own(id));
         let rank = id.filter(|_| is_own).map(|id| self.handler.priority_tier(&id)).unwrap_or_default();
-        let usual = id.map_or(Priority::Later, |id| Priority::for_role(id.role()));
-        let lane = match (is_own, rank.pool_priority(usual)) {
-            (_, Priority::Unproven) => &self.unproven,
-            (_, Priority::Last) => &self.last,
-            (true, Priority::First) => &self.own,
-            (true, Priority::Later) => &self.own_later,
-            (false, Priority::First) => &self.relayed,
-            (false, Priority::Later) => &self.relayed_later,
+        let priority = id.map_or(Priority::Later, |id| Urgency::of(id.role(), Work::Other, rank).priority());
+        let lane = if is_own {
+            &self.own[priority as usize]
+        } else {
+            &self.relayed[usize::from(priority != Priority::First)]
         };
         let group = id.map(|id| SubQueueKey::for_message(id, is_own));
         let dropped = lane.state.lock().queue.push(&Arc::from(peer), &group, data.len(), message);

@@ -12,9 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use arc_swap::{ArcSwap, Guard};
-use types::{Address, CommitteeId, MessageId, PublicKeyBytes, RunnerRole, Slot};
+use types::{Address, CommitteeId, MessageId, PublicKeyBytes, Slot};
 
-use crate::pool::Priority;
 use crate::state::directory::RegistrySnapshot;
 
 /// Maximum number of warnings per epoch about committees with a lower priority than
@@ -46,23 +45,6 @@ impl PriorityTier {
             Self::Unproven => "unproven",
             Self::Last => "last",
         }
-    }
-
-    /// Converts a cluster's priority tier to a job priority in the cryptography thread pool. `usual` is the
-    /// job's priority at the highest tier, [`Self::Established`].
-    pub(crate) const fn pool_priority(self, usual: Priority) -> Priority {
-        match self {
-            Self::Established => usual,
-            Self::Unproven => Priority::Unproven,
-            Self::Last => Priority::Last,
-        }
-    }
-
-    /// Returns the priority tier of this cluster's duty of `role`. Block proposals always get the highest
-    /// tier. No owner can abuse that, because there is at most one proposal per slot, and the beacon chain
-    /// picks the proposer.
-    pub(crate) fn for_role(self, role: RunnerRole) -> Self {
-        if role == RunnerRole::Proposer { Self::Established } else { self }
     }
 }
 
@@ -110,12 +92,12 @@ impl PriorityTable {
         )
     }
 
-    /// Returns the priority tier of a message for one of our duties.
+    /// Returns the priority tier of the cluster or committee that a message for one of our duties is about.
     pub(crate) fn message_priority(&self, directory: &RegistrySnapshot, id: &MessageId) -> PriorityTier {
         if id.role().is_committee_role() {
             self.committee_priority(id.committee_id())
         } else {
-            self.validator_priority(directory, &id.validator_key()).for_role(id.role())
+            self.validator_priority(directory, &id.validator_key())
         }
     }
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use duty::Input;
 
 use crate::committee::blocks::watch::ProposalAction;
-use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::effects::EffectResult;
 use crate::committee::{CommitteeEvent, CommitteeTask, DutyId, DutyRun, EffectExecutor, InputOrigin};
+use crate::state::urgency::Work;
 
 impl CommitteeTask {
     /// Feeds one input to the runner of duty `id`. Executes the effects that the runner returns, and feeds
@@ -27,14 +27,14 @@ impl CommitteeTask {
         let mut inputs = VecDeque::from_iter(input);
         let mut has_outcome = false;
         while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
-            let is_deferrable =
-                matches!(input, Input::Signed { stage, .. } if is_deferrable(id.role(), stage));
+            let work =
+                if let Input::Signed { stage, .. } = input { Work::Signatures(stage) } else { Work::Other };
             self.interpreter.unbatch_on_bad_signature(id.slot, &input, &run.duty.lower_ranked);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
             }
-            let origin = InputOrigin { is_deferrable, data: run.data_arrival(), ..origin };
+            let origin = InputOrigin { work, data: run.data_arrival(), ..origin };
             for effect in step.effects {
                 match self.interpreter.run_effect(run, effect, origin).await {
                     EffectResult::Nothing => {}

@@ -13,6 +13,7 @@ use tokio::time::{Instant, timeout_at};
 use types::{CommitteeId, Slot};
 
 use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Pace, Urgency};
 
 /// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. The
 /// first QBFT round lasts 2 s from the time that attestations are due, so a duty that starts at that time
@@ -95,28 +96,14 @@ impl SigningThrottle {
         }
     }
 
-    /// Waits until a signing job with the scheduling priority `rank` may run. Returns the semaphore permit to
-    /// keep while it runs. Top-priority jobs never wait, and get `None`.
-    pub(crate) async fn acquire_permit(&self, rank: PriorityTier) -> Option<SemaphorePermit<'_>> {
-        self.acquire_permit_from(&self.for_other_duties, rank).await
-    }
-
-    /// Acquires a semaphore permit to sign an urgent SSV message, that of an attestation or block duty.
-    /// Urgent messages have their own semaphores, because hundreds of selection proofs or exits may be queued
-    /// for those of [`Self::acquire_permit`]. Waiting behind them would block the committee's task until the
-    /// QBFT round might have expired.
-    pub(crate) async fn acquire_for_urgent_message(&self, rank: PriorityTier) -> Option<SemaphorePermit<'_>> {
-        self.acquire_permit_from(&self.for_attestations, rank).await
-    }
-
-    /// Acquires a permit from the semaphore for the scheduling priority `rank`, then waits until the
-    /// top-priority committees have attested. Returns `None` at once for a top-priority job.
-    async fn acquire_permit_from<'a>(
-        &self,
-        permits: &'a JobSemaphores,
-        rank: PriorityTier,
-    ) -> Option<SemaphorePermit<'a>> {
-        let permits = match rank {
+    /// Waits until a signing job may run, and returns the semaphore permit to keep while it runs.
+    /// Top-priority jobs never wait, and get `None`.
+    ///
+    /// Attestations have their own semaphores, because hundreds of selection proofs or exits may be queued.
+    /// Waiting behind them would block the committee's task until the QBFT round might have expired.
+    pub(crate) async fn acquire_permit(&self, urgency: Urgency) -> Option<SemaphorePermit<'_>> {
+        let permits = if urgency.pace == Pace::Now { &self.for_attestations } else { &self.for_other_duties };
+        let permits = match urgency.rank {
             PriorityTier::Established => return None,
             PriorityTier::Unproven => &permits.unproven,
             PriorityTier::Last => &permits.last,
@@ -134,6 +121,10 @@ mod tests {
     use super::*;
     use crate::state::ranks::tests::committee;
 
+    const ESTABLISHED: Urgency = Urgency { pace: Pace::Soon, rank: PriorityTier::Established };
+    const UNPROVEN: Urgency = Urgency { rank: PriorityTier::Unproven, ..ESTABLISHED };
+    const LAST: Urgency = Urgency { rank: PriorityTier::Last, ..ESTABLISHED };
+
     fn while_two_attest() -> SigningThrottle {
         let precedence = SigningThrottle::default();
         precedence.mark_attesting(Slot(5), [committee(1), committee(2)].into(), 12_000);
@@ -143,8 +134,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn lower_ranks_go_on_with_the_last_established_attestation() {
         let precedence = while_two_attest();
-        let mut waiting = Box::pin(precedence.acquire_permit(PriorityTier::Unproven));
-        assert!(precedence.acquire_permit(PriorityTier::Established).now_or_never().is_some());
+        let mut waiting = Box::pin(precedence.acquire_permit(UNPROVEN));
+        assert!(precedence.acquire_permit(ESTABLISHED).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
             assert!(futures::poll!(&mut waiting).is_pending());
             precedence.mark_attesting_ended(Slot(slot), committee(number));
@@ -155,8 +146,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_attestation_that_hangs_holds_them_for_a_second() {
         let (precedence, began) = (while_two_attest(), Instant::now());
-        precedence.acquire_permit(PriorityTier::Last).await;
-        precedence.acquire_permit(PriorityTier::Last).await;
+        precedence.acquire_permit(LAST).await;
+        precedence.acquire_permit(LAST).await;
         assert_eq!(began.elapsed(), Duration::from_secs(1));
         assert!(precedence.attestations_in_progress().is_none(), "a paused relay lane would spin");
     }
@@ -164,11 +155,8 @@ mod tests {
     #[tokio::test]
     async fn those_served_last_take_no_place_from_a_newcomer() {
         let precedence = SigningThrottle::default();
-        let _signing = [
-            precedence.acquire_permit(PriorityTier::Last).await,
-            precedence.acquire_permit(PriorityTier::Last).await,
-        ];
-        assert!(precedence.acquire_permit(PriorityTier::Last).now_or_never().is_none());
-        assert!(precedence.acquire_permit(PriorityTier::Unproven).now_or_never().is_some());
+        let _signing = [precedence.acquire_permit(LAST).await, precedence.acquire_permit(LAST).await];
+        assert!(precedence.acquire_permit(LAST).now_or_never().is_none());
+        assert!(precedence.acquire_permit(UNPROVEN).now_or_never().is_some());
     }
 }

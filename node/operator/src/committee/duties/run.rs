@@ -16,6 +16,7 @@ use crate::committee::signing::signer::Shares;
 use crate::ledger::scope::DutyScope;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::ranks::{PriorityTable, PriorityTier};
+use crate::state::urgency::{Urgency, Work};
 
 /// Identifies a running duty (`DutyRun`) by its slot and the ID of its SSV messages (role, and committee or
 /// validator).
@@ -62,8 +63,9 @@ impl ScheduledDuty {
     /// until the duty ends.
     pub(crate) fn set_priority(&mut self, order: &PriorityTable, directory: &RegistrySnapshot) {
         let role = self.id().role();
-        let rank_of =
-            |signer: &vault::SignerId| order.validator_priority(directory, &signer.validator).for_role(role);
+        let rank_of = |signer: &vault::SignerId| {
+            Urgency::of(role, Work::Other, order.validator_priority(directory, &signer.validator)).rank
+        };
         let best = self.signers.values().map(rank_of).min().unwrap_or_default();
         let lower_ranked = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
         (self.rank, self.lower_ranked) = (best, lower_ranked.map(|(index, _)| *index).collect());

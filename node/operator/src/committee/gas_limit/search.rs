@@ -15,6 +15,7 @@ use crate::committee::gas_limit::poll::GasLimitMessage;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Pace, Urgency};
 
 /// The highest gas limit that the search tries.
 const MAX_GAS_LIMIT: u64 = 1_000_000_000;
@@ -57,7 +58,7 @@ impl GasLimitSearch {
             .failed
             .is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
         if found.is_none() && !rests {
-            found = brute_force_gas_limit(context, rank.pool_priority(Priority::Later), fits).await;
+            found = brute_force_gas_limit(context, Urgency { pace: Pace::Soon, rank }.priority(), fits).await;
             history.failed = found.is_none().then_some(now);
         }
         history.found = found.or(history.found);

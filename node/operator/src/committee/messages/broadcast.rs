@@ -10,10 +10,9 @@ use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, Signed
 
 use crate::committee::{Context, DutyId, DutyRun};
 use crate::ledger::scope::DutyScope;
-use crate::pool::Priority;
 use crate::safety::waits::CallTimer;
 use crate::state::costs::DutyCost;
-use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Pace, Urgency, Work};
 
 /// Number of messages signed in one job of the crypto pool. Jobs are kept short, so that an attestation waits
 /// only a few milliseconds when all threads are busy.
@@ -24,16 +23,18 @@ pub(crate) struct OutgoingMsg {
     pub id: DutyId,
     scope: DutyScope,
     message: qbft::UnsignedMessage,
-    /// Whether the message is not urgent. It is then sent after urgent ones, and shares network writes with
-    /// other committees' messages.
-    pub can_wait: bool,
-    pub rank: PriorityTier,
+    pub urgency: Urgency,
 }
 
 impl OutgoingMsg {
-    /// Creates an outgoing message for the duty `run`. `can_wait` marks it as not urgent.
-    pub(crate) const fn new(run: &DutyRun, message: qbft::UnsignedMessage, can_wait: bool) -> Self {
-        Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
+    /// Creates an outgoing message for that `work` of the duty `run`.
+    pub(crate) fn new(run: &DutyRun, message: qbft::UnsignedMessage, work: Work) -> Self {
+        Self {
+            id: run.id,
+            scope: run.scope,
+            message,
+            urgency: Urgency::of(run.id.role(), work, run.duty.rank),
+        }
     }
 
     /// Adds a warning to the duty's record that this node dropped the message without sending it. Without
@@ -64,13 +65,14 @@ impl Broadcaster {
         Self { committee, context }
     }
 
-    /// Signs messages and publishes them with one request to the network. Returns all messages that were
-    /// signed, even if publishing failed. Only the published ones are recorded as sent.
-    pub(crate) async fn broadcast(&self, all: Vec<OutgoingMsg>, priority: Priority) -> SignedMessages {
-        let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
+    /// Signs messages of one pace and publishes them with one request to the network. Returns all messages
+    /// that were signed, even if publishing failed. Only the published ones are recorded as sent.
+    pub(crate) async fn broadcast(&self, all: Vec<OutgoingMsg>) -> SignedMessages {
+        let pace = all.first().map_or(Pace::Soon, |one| one.urgency.pace);
+        let (can_wait, ledger) = (pace == Pace::Deferrable, &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
         while all.peek().is_some() {
-            sent.extend(self.sign(all.by_ref().take(MESSAGES_PER_JOB).collect(), priority).await);
+            sent.extend(self.sign(all.by_ref().take(MESSAGES_PER_JOB).collect(), pace).await);
         }
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, can_wait).await) {
@@ -87,20 +89,11 @@ impl Broadcaster {
     /// Signs SSV messages with the operator key. A committee may serve several owners with different
     /// scheduling priorities. The job runs at the highest one, so that it cannot hold up a high-priority
     /// message queued behind it.
-    async fn sign(
-        &self,
-        all: Vec<OutgoingMsg>,
-        priority: Priority,
-    ) -> Vec<(DutyId, DutyScope, SignedSsvMessage)> {
+    async fn sign(&self, all: Vec<OutgoingMsg>, pace: Pace) -> Vec<(DutyId, DutyScope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.table().committee_priority(self.committee);
-        let rank = all.iter().map(|one| one.rank).fold(of_committee, PriorityTier::min);
-        let precedence = &self.context.precedence;
-        let _turn = if priority == Priority::First {
-            precedence.acquire_for_urgent_message(rank).await
-        } else {
-            precedence.acquire_permit(rank).await
-        };
-        let priority = rank.pool_priority(priority);
+        let urgency =
+            Urgency { pace, rank: all.iter().map(|one| one.urgency.rank).fold(of_committee, Ord::min) };
+        let _turn = self.context.precedence.acquire_permit(urgency).await;
         let identity = self.context.identity.clone();
         let remote = (!identity.is_local()).then(|| self.context.signer.times.remote_signer.clone());
         let sign = move |one: OutgoingMsg| {
@@ -108,7 +101,8 @@ impl Broadcaster {
             (one.id, one.scope, identity.sign(one.message), began.elapsed())
         };
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
-        let answers = self.context.identity.run_signing_job(&self.context.pool, priority, sign_all).await;
+        let answers =
+            self.context.identity.run_signing_job(&self.context.pool, urgency.priority(), sign_all).await;
         let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "cannot sign outgoing messages"));
         let mut signed = Vec::new();
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());

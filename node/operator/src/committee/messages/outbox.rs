@@ -19,8 +19,6 @@ use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, Outgo
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Context, DutyId};
 use crate::drops::DropReason;
-use crate::pool::Priority;
-use crate::state::ranks::PriorityTier;
 
 /// Maximum number of messages in each outgoing queue. It allows two for every validator of the largest
 /// committee: one registration or exit, and one aggregation message.
@@ -37,10 +35,7 @@ pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
     decided: Arc<DecidedAttestations>,
-    /// The four queues of outgoing messages, in sending order: urgent and then non-urgent messages of
-    /// top-priority validators, followed by the same two for all other validators. Selection proofs and
-    /// registrations are non-urgent. So an overloaded node finishes its running aggregations before it sends
-    /// the selection proofs that begin new ones.
+    /// The queues in sending order, indexed by `Urgency::outbox_queue`.
     queues: [VecDeque<OutgoingMsg>; 4],
     /// The task that signs and publishes the current batch of messages. Only one runs at a time, which keeps
     /// the messages in order.
@@ -56,16 +51,9 @@ impl Outbox {
         Self { context, broadcaster, decided, queues: Default::default(), sending: None }
     }
 
-    /// Queues a message by its validator's priority and its urgency. If that queue is full, its oldest
-    /// message is dropped.
+    /// Queues a message by its urgency. If that queue is full, its oldest message is dropped.
     pub(crate) fn push(&mut self, message: OutgoingMsg) {
-        let [urgent, deferrable, lower_urgent, lower_deferrable] = &mut self.queues;
-        let queue = match (message.rank == PriorityTier::Established, message.can_wait) {
-            (true, false) => urgent,
-            (true, true) => deferrable,
-            (false, false) => lower_urgent,
-            (false, true) => lower_deferrable,
-        };
+        let queue = &mut self.queues[message.urgency.outbox_queue()];
         if queue.len() >= QUEUE_CAPACITY
             && let Some(oldest) = queue.pop_front()
         {
@@ -109,8 +97,8 @@ impl Outbox {
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.take_next_batch(), self.broadcaster.clone());
-            self.sending = (!burst.is_empty())
-                .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));
+            self.sending =
+                (!burst.is_empty()).then(|| tokio::spawn(async move { broadcaster.broadcast(burst).await }));
         }
         let sent = self.sending.as_mut()?.await;
         self.sending = None;

@@ -17,6 +17,7 @@ use types::RunnerRole;
 
 use crate::committee::messages::broadcast::OutgoingMsg;
 use crate::committee::{CommitteeTask, DutyId};
+use crate::state::urgency::Work;
 
 /// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
 /// duplicate. This is 100 slots of 12 s; the Go SSV node remembers messages for 34 slots, and Anchor for 64.
@@ -104,7 +105,7 @@ impl CommitteeTask {
         {
             self.interpreter.exits.on_partial_sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {
-                self.interpreter.outbox.push(OutgoingMsg::new(run, message, true));
+                self.interpreter.outbox.push(OutgoingMsg::new(run, message, Work::Resend));
             }
         }
     }

@@ -7,11 +7,10 @@ use duty::{Input, RecombineTask, Stage};
 use types::{RunnerRole, Slot, ValidatorIndex};
 
 use crate::batching::group_by;
-use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
 use crate::committee::{CommitteeEvent, DutyRun, EffectExecutor};
-use crate::pool::Priority;
 use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Urgency, Work};
 
 /// After an invalid signature, a committee's signatures are verified apart from other committees' for this
 /// many epochs. A validator attests every epoch, so one that keeps producing invalid signatures keeps its
@@ -67,17 +66,15 @@ impl EffectExecutor {
     ) {
         let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
         let id = run.id;
-        let is_established = rank == PriorityTier::Established;
-        let can_wait = is_established && is_deferrable(id.role(), stage);
-        let priority = rank.pool_priority(Priority::for_role(id.role()));
-        let reservation = run.reservations.recombining.take_if(|_| is_established);
+        let urgency = Urgency::of(id.role(), Work::Signatures(stage), rank);
+        let reservation = run.reservations.recombining.take_if(|_| !urgency.is_throttled());
         let is_shared =
-            is_established && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
+            !urgency.is_throttled() && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
         for tasks in batches {
             let job = RecombineJob { committee: self.committee, keys: Arc::clone(&run.duty.keys), tasks };
             if !is_shared {
                 self.spawn_input_task(id, |context| async move {
-                    let results = context.recombiner.recombine(job, can_wait, priority).await?;
+                    let results = context.recombiner.recombine(job, urgency).await?;
                     Some(Input::Recombined { stage, results })
                 });
                 continue;

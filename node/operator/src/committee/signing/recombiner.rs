@@ -11,6 +11,7 @@ use types::CommitteeId;
 
 use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
+use crate::state::urgency::Urgency;
 
 /// A duty with at most this many signing roots recombines each root's signatures in a separate batch, so that
 /// the first results are ready sooner. A duty with more roots uses one batch, which needs less CPU in total.
@@ -46,13 +47,12 @@ impl Recombiner {
     pub(crate) async fn recombine(
         &self,
         parts: RecombineJob,
-        can_wait: bool,
-        priority: Priority,
+        urgency: Urgency,
     ) -> Option<Vec<RecombineResult>> {
-        if can_wait {
+        if urgency.is_batched() {
             self.batcher.request(parts).await
         } else {
-            self.worker.recombine(vec![parts], priority).await?.pop()
+            self.worker.recombine(vec![parts], urgency.priority()).await?.pop()
         }
     }
 }

@@ -10,12 +10,11 @@ use duty::{DutyEnd, Input, SignRequest, Stage, WithholdReason};
 use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
-use crate::committee::duties::deferrable::is_deferrable;
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
 use crate::committee::{Context, DutyId, DutyRun, EffectExecutor, ScheduledDuty, WeakMailbox};
 use crate::safety::doppelganger::doppelganger_gated_role;
-use crate::state::ranks::PriorityTier;
+use crate::state::urgency::{Urgency, Work};
 
 impl EffectExecutor {
     /// Requests the partial signatures for a decided beacon vote, in one batch with other committees.
@@ -61,7 +60,7 @@ impl EffectExecutor {
         let is_sign_only = run.duty.runner.is_sign_only();
         self.spawn_input_task(id, |context| async move {
             let stage = request.stage;
-            let can_wait = is_deferrable(id.role(), stage);
+            let urgency = Urgency::of(id.role(), Work::Signatures(stage), rank);
             let duties: Vec<_> = request
                 .tasks
                 .iter()
@@ -71,9 +70,9 @@ impl EffectExecutor {
                 is_sign_only.then(|| request.tasks.iter().map(|task| task.object.clone()).collect());
             let began = Instant::now();
             let signatures = if id.role() == RunnerRole::VoluntaryExit {
-                sign_exit(&context, &mailbox, id, (signers, request), rank).await
+                sign_exit(&context, &mailbox, id, (signers, request), urgency).await
             } else {
-                context.sign_partials((signers, request), can_wait, rank).await
+                context.sign_partials((signers, request), urgency).await
             };
             if scope.role != RunnerRole::ValidatorRegistration {
                 context.record_recent_latencies(scope, began.elapsed());
@@ -110,7 +109,7 @@ async fn sign_exit(
     mailbox: &WeakMailbox,
     id: DutyId,
     job: SignJob,
-    rank: PriorityTier,
+    urgency: Urgency,
 ) -> Vec<SignResult> {
     let exit = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
     let network = &context.clock.rules().network;
@@ -126,7 +125,7 @@ async fn sign_exit(
         while must_wait() && is_wanted() {
             tokio::time::sleep(slot).await;
         }
-        let signatures = context.sign_partials(job.clone(), false, rank).await;
+        let signatures = context.sign_partials(job.clone(), urgency).await;
         if !is_wanted() || signatures.iter().all(Result::is_ok) {
             return signatures;
         }

@@ -12,13 +12,13 @@ use super::unknown_fork::{AHEAD, schedule, world_under};
 use super::*;
 use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
-use crate::pool::Priority;
 use crate::safety::doppelganger::EpochTick;
 use crate::schedule::ranking::{PriorityUpdater, preferred_subnets};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::PriorityTier;
 use crate::state::ranks::tests::STRANGER;
+use crate::state::urgency::{Pace, Urgency, Work};
 
 /// Only the first committee is established. No wait of this world ends by time.
 async fn among_unknown_peers() -> Slate {
@@ -286,17 +286,15 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let joined = Joined::new().await;
     let (world, mut duty) = (&joined.world, Attester::new(&joined.world, 1).assignment(&joined.world));
     let precedence = &world.context.precedence;
-    let _signing = [
-        precedence.acquire_permit(PriorityTier::Unproven).await,
-        precedence.acquire_permit(PriorityTier::Unproven).await,
-    ];
+    let other_duty = Urgency { pace: Pace::Soon, rank: PriorityTier::Unproven };
+    let _signing = [precedence.acquire_permit(other_duty).await, precedence.acquire_permit(other_duty).await];
     duty.rank = PriorityTier::Unproven;
     let run = DutyRun::new(joined.theirs, duty);
     let said = world.said_in(run.id, QbftMessageType::Prepare, [world.own], Vec::new());
     let CommitteeEvent::Message { message, .. } = said else { panic!("it is a message") };
     let message = qbft::UnsignedMessage { message: message.ssv_message, full_data: qbft::Value::empty() };
     let broadcaster = Broadcaster::new(joined.theirs, Arc::clone(&world.context));
-    let sending = broadcaster.broadcast(vec![OutgoingMsg::new(&run, message, false)], Priority::First);
+    let sending = broadcaster.broadcast(vec![OutgoingMsg::new(&run, message, Work::Other)]);
     let sent = tokio::time::timeout(Duration::from_secs(20), sending).await;
     assert_eq!(sent.ok().map(|sent| sent.len()), Some(1));
 }

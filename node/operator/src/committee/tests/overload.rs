@@ -12,6 +12,7 @@ use super::*;
 use crate::committee::messages::outbox::QUEUE_CAPACITY;
 use crate::safety::identity::{MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::DutyPlan;
+use crate::state::urgency::{Pace, Work};
 
 /// Signs the messages of attestations at once, and any other when the test has let go of the other end of
 /// `gate`.
@@ -105,10 +106,10 @@ async fn a_duty_that_looks_expired_keeps_its_round_timer() {
 
 /// Puts a message into the outbox as one of the world's duty: a prepare of this round, or partial signatures.
 fn queue(world: &mut World, round: Option<u64>) {
-    queue_as(world, round, false);
+    queue_as(world, round, Pace::Soon);
 }
 
-fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
+fn queue_as(world: &mut World, round: Option<u64>, pace: Pace) {
     let CommitteeEvent::Message { id, message } = world.prepare_of(world.own) else {
         panic!("it is a message")
     };
@@ -121,7 +122,9 @@ fn queue_as(world: &mut World, round: Option<u64>, can_wait: bool) {
         None => message.msg_type = MsgType::PartialSignature,
     }
     let message = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
-    world.committee.interpreter.outbox.push(OutgoingMsg::new(&world.committee.runs[&id], message, can_wait));
+    let mut message = OutgoingMsg::new(&world.committee.runs[&id], message, Work::Other);
+    message.urgency.pace = pace;
+    world.committee.interpreter.outbox.push(message);
 }
 
 fn warnings(world: &World) -> Vec<String> {
@@ -194,18 +197,9 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
 async fn a_full_outbox_drops_its_oldest_and_says_so() {
     let mut world = prepared().await;
     queue(&mut world, Some(1));
-    let CommitteeEvent::Message { id, message } = world.prepare_of(world.own) else {
-        panic!("it is a message")
-    };
-    let message = SsvMessage { msg_type: MsgType::PartialSignature, ..message.ssv_message };
-    let message = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
-    let push = |world: &mut World| {
-        let outgoing = OutgoingMsg::new(&world.committee.runs[&id], message.clone(), false);
-        world.committee.interpreter.outbox.push(outgoing);
-    };
-    (1..QUEUE_CAPACITY).for_each(|_| push(&mut world));
+    (1..QUEUE_CAPACITY).for_each(|_| queue(&mut world, None));
     assert!(warnings(&world).is_empty());
-    push(&mut world);
+    queue(&mut world, None);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
     assert!(world.context.drops.counts().contains(&("outbox_full", 1)));
     assert_eq!(next_burst(&mut world).await.first(), Some(&None));
@@ -216,10 +210,10 @@ async fn the_messages_of_a_lower_rank_in_the_committee_go_last_and_few_at_a_time
     let mut world = prepared().await;
     let id = world.id();
     world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::PriorityTier::Unproven;
-    (0..9).for_each(|_| queue_as(&mut world, None, true));
+    (0..9).for_each(|_| queue_as(&mut world, None, Pace::Deferrable));
     queue(&mut world, Some(2));
     world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::PriorityTier::Established;
-    queue_as(&mut world, Some(1), true);
+    queue_as(&mut world, Some(1), Pace::Deferrable);
     for burst in [vec![Some(1)], vec![Some(2)], vec![None; 8], vec![None]] {
         assert_eq!(next_burst(&mut world).await, burst);
     }
@@ -228,7 +222,7 @@ async fn the_messages_of_a_lower_rank_in_the_committee_go_last_and_few_at_a_time
 #[tokio::test(flavor = "multi_thread")]
 async fn consensus_does_not_wait_for_registrations() {
     let mut world = prepared().await;
-    (0..20).for_each(|_| queue_as(&mut world, None, true));
+    (0..20).for_each(|_| queue_as(&mut world, None, Pace::Deferrable));
     queue(&mut world, Some(1));
     assert_eq!(next_burst(&mut world).await, [Some(1)]);
     assert_eq!(next_burst(&mut world).await, [None; 20]);

@@ -28,6 +28,11 @@ fn unproven() -> MessageId {
     MessageId::committee(DomainType([0; 4]), RunnerRole::Committee, &CommitteeId([7; 32]))
 }
 
+/// Of a block in that committee.
+fn unproven_block() -> MessageId {
+    MessageId::validator(DomainType([0; 4]), RunnerRole::Proposer, &PublicKeyBytes([7; 48]))
+}
+
 /// An unsigned message with so many bytes of data.
 fn message(msg_id: MessageId, len: usize) -> Vec<u8> {
     let data = ByteList::new(vec![0; len]).unwrap();
@@ -57,11 +62,11 @@ impl MessageHandler for Stalling {
     type Message = bool;
 
     fn is_own(&self, msg_id: &MessageId) -> bool {
-        *msg_id == id(true) || *msg_id == unproven()
+        [id(true), unproven(), unproven_block()].contains(msg_id)
     }
 
-    fn priority_tier(&self, id: &MessageId) -> PriorityTier {
-        if *id == unproven() { PriorityTier::Unproven } else { PriorityTier::Established }
+    fn priority_tier(&self, msg_id: &MessageId) -> PriorityTier {
+        if *msg_id == id(true) { PriorityTier::Established } else { PriorityTier::Unproven }
     }
 
     fn handle(&self, is_own: bool) {
@@ -152,6 +157,16 @@ async fn a_flood_about_unproven_committees_takes_no_place_from_an_established_on
     }
     for _ in 0..400 {
         flooded.admit(true, 0);
+    }
+    let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
+    assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));
+}
+
+#[tokio::test]
+async fn a_newcomers_block_does_not_share_its_lane() {
+    let mut flooded = Flooded::by(true);
+    for (id, count, is_block) in [(unproven(), 1_100, false), (unproven_block(), 900, true)] {
+        (0..count).for_each(|_| flooded.gate.enqueue(b"other peer", &message(id, 0), is_block));
     }
     let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
     assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));

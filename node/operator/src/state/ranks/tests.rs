@@ -1,6 +1,6 @@
 //! How clusters gain and lose their rank.
 
-use types::{DomainType, OperatorId};
+use types::{DomainType, OperatorId, RunnerRole};
 
 use super::PriorityTier::{Established, Last, Unproven};
 use super::*;
@@ -117,7 +117,6 @@ fn who_joins_a_committee_neither_gets_its_rank_nor_drags_it_down() {
         assert_eq!(of(MessageId::committee(domain, RunnerRole::Committee, &committee(1))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(0))), Established);
         assert_eq!(of(MessageId::validator(domain, RunnerRole::Aggregator, &key(1))), rank);
-        assert_eq!(of(MessageId::validator(domain, RunnerRole::Proposer, &key(1))), Established);
     }
 }
 
