@@ -30,6 +30,7 @@ const EXTRAS = {
   "go-and-back": { reads: ["deploy/manual/SWITCHING.md"] },
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
+  manual: { reads: readdirSync(path.join(repository, "deploy/manual")).map((page) => `deploy/manual/${page}`) },
   newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
   install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/app/tests/released/data"] },
   large: { option: "--geth" },

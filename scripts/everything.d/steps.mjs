@@ -145,6 +145,7 @@ const SLICES = {
   alerts: [network("monitoring", 13), network("causes", 14)],
   clients: [network("clients", 5)],
   newcomer: [network("newcomer", 12)],
+  manual: [network("manual", 8)],
   peers: [network("peers", 4)],
   streams: [network("events", 9), network("finality", 5), network("traces", 9)],
   money: [network("income", 13), network("rewards", 9)],

@@ -39,6 +39,7 @@ import { NEWCOMER_PLAN, beforeNewcomer, needsNewcomer, runNewcomer } from "./new
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
 import { runLarge } from "./large/run.mjs";
+import { MANUAL, runManual } from "./manual/run.mjs";
 import { MONITORING, runMonitoring } from "./monitoring/run.mjs";
 import { runMoved } from "./moved/run.mjs";
 import { MOVES } from "./moves/plan.mjs";
@@ -153,6 +154,7 @@ export const SCENARIOS = {
   // The earlier release's data is of a chain with these slots.
   install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, short: INSTALL_IN_SHORT, secondsPerSlot: 3, isOnRequest: true },
   newcomer: { plan: NEWCOMER_PLAN, needs: needsNewcomer, before: beforeNewcomer, run: runNewcomer, isOnRequest: true },
+  manual: { plan: MANUAL, run: runManual, isOnRequest: true },
   upkeep: { plan: UPKEEP, needs: countOfChanges, run: runUpkeep, isOnRequest: true, isOpenEnded: true },
   clients: { plan: CLIENTS, run: runClients, isOnRequest: true, budgetSeconds: 240 },
   kills: { plan: KILLS, run: runKills, isOnRequest: true },
