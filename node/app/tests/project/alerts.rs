@@ -1,4 +1,5 @@
-//! The alert rules against the codes of `health`, as Prometheus evaluates them, and their links against the manual.
+//! The alert rules against the codes of `health`, as Prometheus evaluates them, and their links against the
+//! manual.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +10,8 @@ use serde_json::{Value, json};
 
 const BASE: &str = r#"{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/"#;
 
-/// The series that a node has beside a code, for the rules that name a beacon node, a committee or a validator by them.
+/// The series that a node has beside a code, for the rules that name a beacon node, a committee or a
+/// validator by them.
 const DETAILS: &[(Code, &str, &str, u8)] = &[
     (Code::SubnetDeaf, "subnets_troubled", r#"problem="deaf""#, 1),
     (Code::SubnetSilent, "subnets_troubled", r#"problem="silent""#, 1),

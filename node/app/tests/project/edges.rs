@@ -1,7 +1,7 @@
 //! The edges between the crates of the workspace, held against the table below (normal, build and dev).
 //!
-//! `cargo metadata` is asked what depends on what; the table below says what may. A crate that is not in the table fails the
-//! test, so that a new crate gets its line here first.
+//! `cargo metadata` is asked what depends on what; the table below says what may. A crate that is not in the
+//! table fails the test, so that a new crate gets its line here first.
 
 use std::collections::{BTreeMap, BTreeSet};
 

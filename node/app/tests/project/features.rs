@@ -1,4 +1,5 @@
-//! `feature-set` against the whole workspace: where they differ, `scripts/test CRATE` and the local network compile dependencies again.
+//! `feature-set` against the whole workspace: where they differ, `scripts/test CRATE` and the local network
+//! compile dependencies again.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! The imports between the rooms of a large crate, held against the floors below: a room uses those beneath it, and no other.
+//! The imports between the rooms of a large crate, held against the floors below: a room uses those beneath
+//! it, and no other.
 //!
 //! Tests are left out: they may build a whole world.
 

@@ -1,9 +1,11 @@
-//! The comments and names of the signing path: within the width of the code, and in the terms of the field.
+//! The product's comments and names: within the width of the code, and in the terms of the field.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const CRATES: [&str; 4] = ["vault", "duty", "qbft", "operator"];
+/// The crates of `node/` that are never released. All others are checked, and so is a new one.
+const TOOLS: [&str; 8] =
+    ["bench", "conformance", "feature-set", "fuzz", "models", "simulator", "test-support", "testkit"];
 
 /// Words that are not used any more, each with what to write instead.
 const RETIRED: [(&str, &str); 3] = [
@@ -12,8 +14,8 @@ const RETIRED: [(&str, &str); 3] = [
     ("the reference", "the Go node, or ssv-spec"),
 ];
 
-/// Released names: the setting `second_copy`, and the field that holds it.
-const RELEASED: [&str; 3] = ["safety.second_copy", "`second_copy`", "pub second_copy: bool"];
+/// Released names: the setting `second_copy`, and public fields of `beacon` and `events`.
+const RELEASED: [&str; 3] = ["second_copy", ".patience", " patience:"];
 
 /// "Mark" is retired as a noun only, which it is after one of these words. The "s" is that of "share's".
 const BEFORE_A_NOUN: [&str; 10] = ["a", "the", "its", "their", "s", "of", "no", "share", "let", "struct"];
@@ -27,12 +29,19 @@ fn sources(directory: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
 }
 
-/// Lists the lines of [`CRATES`] for which `fault` returns something. It is also told whether the line
+/// Lists the lines of the product for which `fault` returns something. It is also told whether the line
 /// belongs to an alias.
 fn faults(fault: impl Fn(&str, bool) -> Option<String>) -> Vec<String> {
     let node = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let files: Vec<_> = CRATES.iter().flat_map(|name| sources(&node.join(name))).collect();
-    assert!(files.len() > 100, "only {} files were found", files.len());
+    let crates = fs::read_dir(node).unwrap().map(|entry| entry.unwrap().path());
+    let crates = crates.filter(|path| path.is_dir() && !TOOLS.iter().any(|tool| path.ends_with(tool)));
+    let crates = crates.chain(
+        ["../contracts-abi/src", "../contracts-abi/tests", "../migrations"].map(|path| node.join(path)),
+    );
+    // This file has to name the retired words.
+    let files: Vec<_> =
+        crates.flat_map(|path| sources(&path)).filter(|file| !file.ends_with(file!())).collect();
+    assert!(files.len() > 1_000, "only {} files were found", files.len());
     let mut found = Vec::new();
     for file in files {
         let text = fs::read_to_string(&file).unwrap();

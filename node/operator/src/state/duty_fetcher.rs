@@ -70,7 +70,7 @@ enum RequestKind {
     PayloadVotes,
     /// The proposer duties needed for proposer preferences, from Gloas on.
     Preferences,
-    // Duties to come have loops of their own: an unanswered question about them must not hold up the present.
+    // Future duties have their own loops, so a stalled request for them cannot delay current ones.
     NextAttesters,
     NextProposers,
     NextSyncCommittee,
