@@ -1,7 +1,7 @@
 //! The references of commands and settings are generated from the code.
 //! After a change: `UPDATE_REFERENCES=1 cargo test -p app --test project references`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -25,11 +25,12 @@ fn command_lines(command: &clap::Command, words: &str) -> String {
     let line = |inner: &clap::Command| {
         let words = format!("{words}{}", inner.get_name());
         let about = inner.get_about().unwrap_or_else(|| panic!("{words} is not described"));
-        if inner.has_subcommands() {
-            command_lines(inner, &format!("{words} "))
+        let own = if inner.is_subcommand_required_set() {
+            String::new()
         } else {
             format!("* `{words}`: {about}\n")
-        }
+        };
+        own + &command_lines(inner, &format!("{words} "))
     };
     command.get_subcommands().filter(|inner| !inner.is_hide_set()).map(line).collect()
 }
@@ -103,4 +104,14 @@ fn the_page_of_settings_is_the_one_of_the_keys() {
     let intro = "Defaults are in bold. [Configuration](RUNNING.md#configuration) explains files, variables and reloading; \
         [capstan.example.toml](../capstan.example.toml) is a file to start from.";
     hold("SETTINGS.md", &format!("# Settings\n\n{NOTICE}\n\n{intro}\n\n{lines}"));
+}
+
+#[test]
+fn the_guide_lists_the_reloadable_settings() {
+    let page = include_str!("../../../../deploy/manual/RUNNING.md");
+    let section = page.split_once("# Reload without a restart\n").unwrap().1.split("\n#").next().unwrap();
+    let items = section.lines().filter(|line| line.starts_with(['|', '*']));
+    let names = items.flat_map(|line| line.split('`').skip(1).step_by(2));
+    let listed: BTreeSet<_> = names.filter(|name| KEYS.iter().any(|key| key.path == *name)).collect();
+    assert_eq!(listed, RELOADABLE.iter().copied().collect());
 }
