@@ -1,4 +1,4 @@
-//! The registry's background proof (audit) in the node: when it pauses, and how it is reported.
+//! The registry audit in the node: when it pauses, and how it is reported.
 
 use std::sync::Arc;
 

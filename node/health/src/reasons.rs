@@ -279,7 +279,7 @@ reasons! {
         is: Obstacle, fault: NotKnown, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [&[C::NoValidators]],
         says: ("this operator's validators may be missing from the registry: {detail}"),
-        remedy: "Let the background proof finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
+        remedy: "Let the registry audit finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
     }
     /// The registry is too old to sign by.
     "registry_too_old" RegistryTooOld { age: RegistryAge } => {
@@ -864,9 +864,9 @@ reasons! {
         is: Note, fault: NotKnown, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("the registry may be incomplete: {detail}"),
-        remedy: "Let the background proof finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
+        remedy: "Let the registry audit finish: it may need execution.audit_requests_per_s or execution.history_urls. `capstan registry verify` with another client tells sooner. See REGISTRY.md.",
     }
-    /// The registry's background proof is off, or would need a hosted execution client.
+    /// The registry audit is off, or would need a hosted execution client.
     "audit_not_running" AuditNotRunning { detail: String } => {
         is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],

@@ -115,7 +115,7 @@ pub struct ExecutionSection {
     pub urls: Vec<String>,
     /// Execution clients for pruned history only.
     pub history_urls: Vec<String>,
-    /// Pace of the registry's background proof; 0 is off. If unset: 200, and no hosted client is asked.
+    /// Pace of the registry audit; 0 is off. If unset: 200, and no hosted client is asked.
     pub audit_requests_per_s: Option<u32>,
 }
 

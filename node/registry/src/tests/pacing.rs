@@ -1,4 +1,4 @@
-//! The background proof is a guest: it can be off, gives way, and runs up no bill unasked.
+//! The registry audit is a guest: it can be off, gives way, and runs up no bill unasked.
 
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::SeqCst;

@@ -1,4 +1,4 @@
-//! The background proof by the contract's views, on a chain whose bloom filters are as full as the main
+//! The registry audit by the contract's views, on a chain whose bloom filters are as full as the main
 //! network's.
 
 use std::collections::BTreeMap;
