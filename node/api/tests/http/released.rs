@@ -2,10 +2,15 @@
 //! removed.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use api::{Cause, Counters, Disk, NodeView, Status, Validator, ViewError};
+use health::committee::{Committee, Committees, Health, State};
+use journal::DutyRecord;
 use serde_json::Value;
+use types::{CommitteeId, OperatorId, Slot};
 
-use super::{get, start};
+use super::{get, serve, start};
 
 /// A schema and all that it stands for: references, alternatives, and the members of lists and maps.
 fn forms<'a>(document: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
@@ -89,9 +94,50 @@ fn labels<'a>(scrape: &'a str, name: &str) -> BTreeSet<&'a str> {
     own.flat_map(|(_, pairs)| pairs.split("\",")).filter_map(|pair| Some(pair.split_once('=')?.0)).collect()
 }
 
+/// Has the series that a node only has while something is wrong: two committees lack the same operator.
+struct Ailing;
+
+impl NodeView for Ailing {
+    async fn status(&self) -> Status {
+        let disk = Disk { free_bytes: Some(1), total_bytes: Some(2), ..Disk::default() };
+        Status { causes: vec![Cause::default()], disks: vec![disk], ..Status::default() }
+    }
+
+    fn validators(&self) -> Vec<Validator> {
+        Vec::new()
+    }
+
+    fn duties(&self, _: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        Ok(Vec::new())
+    }
+
+    fn committees(&self) -> Arc<Committees> {
+        let silent = [3, 4].map(|id| (OperatorId(id), Slot(1)));
+        let dead = |number| Committee {
+            id: CommitteeId([number; 32]),
+            operators: [1, 2, 3, 4].map(OperatorId).to_vec(),
+            owners: Vec::new(),
+            validators: 1,
+            is_acknowledged: false,
+            health: Health {
+                state: State::NoQuorum,
+                silent: silent.into(),
+                spare: Some(-1),
+                ..Health::default()
+            },
+        };
+        Arc::new(Committees::new([dead(1), dead(2)], false))
+    }
+
+    async fn counters(&self) -> Counters {
+        Counters { parted: [("no_gossip", 1)].into(), ..Counters::default() }
+    }
+}
+
 #[tokio::test]
 async fn every_released_metric_has_its_type_and_labels() {
-    let (_, text) = get(format!("{}/metrics", start().await)).await;
+    let scrape = async |base: String| get(format!("{base}/metrics")).await.1;
+    let text = scrape(start().await).await + &scrape(serve(Ailing).await).await;
     let released = include_str!("../released/metrics.txt").lines();
     let is_there = |line: &str| {
         let words: Vec<_> = line.split(' ').collect();

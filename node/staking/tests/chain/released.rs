@@ -288,6 +288,26 @@ variants!(SourcesError { Count {}, TooFew { needed: usize, different: usize } })
 variants!(ValidatorKey { Secret { 0: SecretKey }, Keystore { 0: PathBuf, 1: Arc<Password> } } _);
 variants!(Wallet { Key { 0: Signer }, Remote { 0: String }, Calldata {}, Safe { 0: PathBuf } } _);
 
+fields!(Move { proposal_epochs: u32, trust_removal: bool }..);
+fields!(MoveCost {
+    slot: Slot, epochs: u64, total: Option<Money>, attestations: Option<Money>, proposals: Vec<Proposal>,
+    proposals_known_until: Option<Slot>, sync_committee: Option<Vec<SyncMember>>, max_gas: Option<Money>,
+    unknown: Vec<String>,
+} ..);
+fields!(Moved { cost: Option<MoveCost> } ..);
+fields!(Proposal { public_key: PublicKeyBytes, index: ValidatorIndex, slot: Slot, loss: Option<Money> } ..);
+fields!(RequestLimits { trust_logs: bool }..);
+fields!(SyncMember {
+    public_key: PublicKeyBytes, index: ValidatorIndex, seats: u64, first_epoch: Epoch, last_epoch: Epoch,
+    missed_slots: u64, loss: Option<Money>, loss_per_epoch: Option<Money>,
+} ..);
+variants!(ChainError { Behind { minutes: u64, flag: &'static str }, UnlistedOperator { id: OperatorId } } _);
+variants!(Error { Ignored { validator: PublicKeyBytes, why: String } } _);
+const _: fn(staking::Epoch, staking::Slot, staking::ValidatorIndex) = |_, _, _| ();
+
+traits!(MoveCost: Clone + Debug + Default + Display + Eq + Serialize);
+traits!(Proposal: Clone + Debug + Eq + Serialize);
+traits!(SyncMember: Clone + Debug + Display + Eq + Serialize);
 traits!(Amount: Copy + Debug + Eq + From<U256> + FromStr);
 traits!(Answer: Copy + Debug + Ord + Serialize);
 traits!(Asset: Copy + Debug + Eq + FromStr + Serialize);

@@ -12,7 +12,7 @@ use std::process::Command;
 use redb::{ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
 use serde_json::{Value, json};
 use store::{HistoryDb, HistoryTable, JournalDb, JournalTable, RegistryDb, RegistryTable, Row, Table};
-use test_support::beacon_node::{Answer, FakeNode, PATH_GENESIS, PATH_SPEC, SPEC, changed};
+use test_support::beacon_node::{Answer, FakeNode, PATH_GENESIS, PATH_SPEC, SPEC};
 use test_support::http::background;
 
 use super::Node;
@@ -148,7 +148,13 @@ pub fn beacon_of(place: &Place) -> FakeNode {
     }});
     let beacon = background(FakeNode::start());
     beacon.on(PATH_GENESIS, Answer::ok(&genesis.to_string()));
-    beacon.on(PATH_SPEC, changed(SPEC, "DEPOSIT_CHAIN_ID", "31337"));
+    let rules = fs::read_to_string(place.path("network.toml")).unwrap();
+    let seconds = rules.lines().find_map(|line| line.strip_prefix("seconds_per_slot = ")).unwrap();
+    let mut spec: Value = serde_json::from_str(SPEC).unwrap();
+    spec["data"]["DEPOSIT_CHAIN_ID"] = "31337".into();
+    spec["data"]["SECONDS_PER_SLOT"] = seconds.into();
+    spec["data"]["SLOT_DURATION_MS"] = format!("{seconds}000").into();
+    beacon.on(PATH_SPEC, Answer::ok(&spec.to_string()));
     beacon
 }
 
@@ -184,7 +190,7 @@ pub fn opens_whole(archive: &Path) {
 #[test]
 fn the_data_of_every_release_opens_whole() {
     let archives: Vec<_> = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path()).collect();
-    assert!(archives.len() >= 3, "{archives:?}");
+    assert!(archives.len() >= 4, "{archives:?}");
     for archive in archives {
         opens_whole(&archive);
     }

@@ -107,6 +107,11 @@ fn the_third_release_opens_whole() {
 }
 
 #[test]
+fn the_fourth_release_opens_whole() {
+    opens_whole(&archive("5cfcd341"));
+}
+
+#[test]
 fn a_released_backup_is_restored_whole() {
     let place = unpacked("b42f238f");
     let (parts, data) = (place.path("parts"), place.path(DATA));
@@ -139,10 +144,12 @@ fn released_rewards_and_duties_keep_their_values() {
 }
 
 #[test]
-fn the_third_releases_backup_lacks_nothing() {
-    let place = unpacked("0ad72088");
-    fs::remove_dir_all(place.path(DATA)).unwrap();
-    assert_eq!(place.json(&["restore", "released/backup.tar", "--config", CONFIG])["missing"], json!([]));
+fn the_later_releases_backups_lack_nothing() {
+    for commit in ["0ad72088", "5cfcd341"] {
+        let place = unpacked(commit);
+        fs::remove_dir_all(place.path(DATA)).unwrap();
+        assert_eq!(place.json(&["restore", "released/backup.tar", "--config", CONFIG])["missing"], json!([]));
+    }
 }
 
 #[test]
