@@ -1,9 +1,7 @@
 // An operator on two machines, whose programs change.
 import { readFileSync, writeFileSync } from "node:fs";
 import { Capstan } from "../../lib/capstan.mjs";
-import { outputOf } from "../../lib/command.mjs";
 import { request } from "../../lib/http.mjs";
-import { adapt, blocks } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { startOperator } from "../../network/setup/operators.mjs";
 import { MEMBERS, clientPort } from "../../network/etcd.mjs";
@@ -45,25 +43,13 @@ export class Group {
   }
 
   /**
-   * As in UPGRADING.md. The first machine then runs alone.
+   * Changes the release one machine at a time. The standby goes first, so that each release takes over from the other.
    * @param {string} program
    */
-  async goBack(program) {
-    const { layout, processes } = this.#net;
-    for (const place of await this.#settled()) await this.#net.stopOperator(place);
-    const dissolve = adapt(blocks("UPGRADING.md", "In a standby group")[0], { "sudo -u capstan capstan": '"$0"', "/etc/capstan/": "" });
-    // etcd may still hold a stopped machine's lease.
-    await waitFor("dissolved group", () => outputOf("sh", ["-c", dissolve, this.#net.program], { cwd: layout.operatorDir(FIRST) }));
-    writeFileSync(layout.configFile(FIRST), this.#alone[0]);
-    startOperator(layout, processes, program, FIRST);
-    await this.#net.ready(FIRST);
-  }
-
-  /** The standby first, so that this release takes over from the previous one. */
-  async upgrade() {
+  async changeTo(program) {
     for (const place of await this.#settled()) {
       await this.#net.stopOperator(place);
-      this.#net.startOperator(place);
+      startOperator(this.#net.layout, this.#net.processes, program, place);
       await this.#settled();
     }
   }

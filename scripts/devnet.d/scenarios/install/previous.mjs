@@ -6,7 +6,7 @@ import { repository } from "../../lib/layout.mjs";
 import { run } from "../../network/debian/machine.mjs";
 
 /** The release that deploy/manual/UPGRADING.md leads back to. */
-const COMMIT = "0ad72088";
+const COMMIT = "5cfcd341";
 const SOURCES = path.join(repository, "target", `release-${COMMIT}`);
 const GIVEN = process.env.CAPSTAN_INSTALL_FROM;
 /** Its program, which is there after `buildPrevious`. */

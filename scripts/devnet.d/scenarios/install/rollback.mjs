@@ -17,8 +17,8 @@ import { PREVIOUS } from "./previous.mjs";
 /** @import { Machine } from "../../network/debian/machine.mjs" */
 
 const WITH_SIGNER = 1;
-/** A setting of `[safety]` that the previous release does not know. */
-const NEW_SETTING = "slashing_brake = true";
+/** A setting that the previous release does not know. */
+const NEW_SETTING = `[[proposals.owners]]\nowner = "0x${"11".repeat(20)}"\nbuilder_boost_factor = 0`;
 const SHOW_HISTORY = "sudo -u capstan capstan history show --data-dir /var/lib/capstan --json";
 
 /**
@@ -51,17 +51,17 @@ async function installPrevious(net, machine) {
  */
 async function followPage({ report }, machine) {
   const step = (/** @type {string} */ heading) => machine.shell("cd previous", ...blocks("UPGRADING.md", heading));
-  const status = await step("1. Check that you may");
-  report.check("the status shows no reason to stay", !/slashing_brake|moved_validators_wait|based on the checkpoint/.test(status), status.split("\n")[0]);
+  const status = await step("1. Check what you would lose");
+  report.check("the status shows no reason to stay", !/another branch/.test(status), status.split("\n")[0]);
   await step("2. Stop the node");
   const watermarks = async () => JSON.stringify(JSON.parse(await machine.shell(SHOW_HISTORY)).shares, ["share", "source", "target", "slot", "votes"]);
   const signed = await watermarks();
   await step("3. Install the previous release");
   report.check("the previous release knows all that this one has signed", signed === (await watermarks()) && /"votes":[1-9]/.test(signed), `${JSON.parse(signed).length} shares`);
   const refusal = await step("5. Start").catch(messageOf);
-  const isNamed = refusal.includes("ended with 2") && refusal.includes("slashing_brake");
+  const isNamed = refusal.includes("ended with 2") && refusal.includes("proposals.owners");
   report.check("a forgotten setting is named, and nothing starts", isNamed && (await machine.unit("MainPID")) === "0", /error: .*/.exec(refusal)?.[0] ?? refusal);
-  configure(machine, { [NEW_SETTING]: "plain_blst = true" });
+  configure(machine, { [NEW_SETTING]: "" });
   await step("5. Start");
 }
 
@@ -113,24 +113,23 @@ export async function runRollback(net, machine) {
   await signer.moveIn();
   await net.restart(WITH_SIGNER);
   await group.setUp(program);
-  appendFileSync(machine.path(CONFIG), `\n[safety]\n${NEW_SETTING}\n`);
+  appendFileSync(machine.path(CONFIG), `\n${NEW_SETTING}\n`);
   await machine.shell(INSTALL);
   await claimWorksWith(net, machine, program);
 
   report.section("the way back");
   await changeNode(PREVIOUS);
   await changeSigner(PREVIOUS);
-  await group.goBack(PREVIOUS);
+  await group.changeTo(PREVIOUS);
   await followPage(net, machine);
   await claimWorksWith(net, machine, PREVIOUS);
   const records = await machine.shell(capstan(`duties --from-slot 0 --to-slot ${net.slot}`), capstan("events --after oldest"), capstan("rewards --from-epoch 0 --json"));
   report.check("it reads the duties, events and rewards of this release", !records.includes("cannot read the epoch"), records.split("\n")[1]);
-  await group.setUp(PREVIOUS);
 
   report.section("forward again");
   await changeSigner(program);
   await changeNode(program);
-  await group.upgrade();
+  await group.changeTo(program);
   await machine.shell(INSTALL);
   await claimWorksWith(net, machine, program);
   await claimNothingSlashable(net, machine, signer);
