@@ -140,13 +140,14 @@ impl Service {
         if let Some(foreign) = wanted.iter().find(|topic| self.rules.topics.wire(**topic).is_none()) {
             return Err(CommandError::UnknownTopic(*foreign));
         }
-        let now = Instant::now();
+        let (now, before) = (Instant::now(), self.subnets());
         self.topics.difference(&wanted).for_each(|topic| self.router.lock().leave(*topic, now));
         wanted.difference(&self.topics).for_each(|topic| self.router.lock().join(*topic, now));
         self.topics = wanted;
         (self.topics_known, self.is_withdrawn) = (true, false);
         self.discovery.start_queries();
         self.rescore();
+        self.repeat_handshakes(before);
         self.announce();
         Ok(())
     }

@@ -12,6 +12,7 @@ use crate::event::NetworkEvent;
 use crate::handshake::envelope;
 use crate::handshake::info::{Metadata, NodeInfo, network_id};
 use crate::peers::table::{Direction, DisconnectReason, truncated};
+use crate::subnets::SubnetBits;
 use crate::traffic::count;
 
 /// Redial delay for a peer on another network.
@@ -38,7 +39,22 @@ impl Service {
             .ok()
     }
 
-    /// Starts the handshake on a new outbound connection.
+    /// Repeats the handshake with each peer that shared no subnet with `before`, and shares one now.
+    ///
+    /// The Go node drops a peer whose last handshake has none of its subnets. Other peers get no repeat,
+    /// since Capstan limits how many it answers.
+    pub(super) fn repeat_handshakes(&mut self, before: SubnetBits) {
+        let ours = self.subnets();
+        let is_outdated =
+            |theirs| before.shared_with(theirs).is_empty() && !ours.shared_with(theirs).is_empty();
+        let outdated: Vec<PeerId> =
+            self.peers.settled().filter(|(_, peer)| is_outdated(peer.serves())).map(|(id, _)| *id).collect();
+        for peer in outdated {
+            self.send_handshake(peer);
+        }
+    }
+
+    /// Starts a handshake.
     pub(super) fn send_handshake(&mut self, peer: PeerId) {
         match self.signed_handshake() {
             Some(bytes) => {

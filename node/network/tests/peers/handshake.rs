@@ -2,12 +2,12 @@
 //! judgement.
 
 use crate::support::other::{HANDSHAKE, Raw, asking, swarm};
-use crate::support::{Node, within};
+use crate::support::{Node, rules, topic, within};
 use futures::StreamExt;
 use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Message, OutboundFailure, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
-use network::{DisconnectReason, DropReason, NetworkEvent};
+use network::{DisconnectReason, DropReason, NetworkConfig, NetworkEvent};
 
 /// The worked example, signed apart from this code: key 01..20, network 0x00000001.
 const EXAMPLE_A: &str = concat!(
@@ -76,4 +76,34 @@ async fn more_than_four_kilobytes_are_not_read() {
     let answer = within(greet(&node, vec![0x0a; 5000])).await;
     assert!(answer.is_err() || answer.is_ok_and(|bytes| bytes.is_empty()));
     refusal(&mut node).await;
+}
+
+/// The Go node drops a peer whose last handshake shares no subnet with it, whatever that peer subscribes to.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_handshake_is_repeated_once_for_the_first_shared_subnet() {
+    for at_first in [vec![], vec![topic(7)]] {
+        let node = Node::start(NetworkConfig::loopback(), rules()).await;
+        if !at_first.is_empty() {
+            node.handle.subscribe(at_first).await.unwrap();
+        }
+        let peer = Node::join(None).await;
+        peer.handle.dial(node.id(), node.handle.address()).await.unwrap();
+        node.until_peers(1).await;
+        peer.until_peers(1).await;
+
+        // More changes than a peer allows handshakes in a minute.
+        for other in 0..10 {
+            node.handle.subscribe([topic(other)]).await.unwrap();
+        }
+        for other in 0..10 {
+            node.handle.subscribe([topic(114), topic(other)]).await.unwrap();
+        }
+        assert_eq!(node.handle.traffic().await.unwrap().requests_sent, 1);
+        within(async {
+            while !peer.record_of(node.id()).await.announced.contains(topic(114).subnet) {
+                tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+            }
+        })
+        .await;
+    }
 }
