@@ -109,7 +109,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
 const amongGoNodes = (name, syncMembers) => ({
   plan: { ...mixedPlanOf({ validators: 64, syncMembers }), name, startSlot: 20, gasLimits: {} },
   needs: needsGoNode,
-  start: (net, input) => startMixed(net, input, net.plan.operators),
+  start: (net, input) => startMixed(net, input, { goNodes: net.plan.operators, hasBootnode: true }),
   minSecondsPerSlot: 4,
   isIsolated: true,
 });

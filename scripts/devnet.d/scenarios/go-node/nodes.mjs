@@ -54,8 +54,9 @@ export async function identitiesOf({ layout, capstan, plan }) {
  * @param {Network} net
  * @param {number} operator
  * @param {Identities} identities
+ * @param {boolean} hasBootnode if not, its discovery stays idle
  */
-export function writeConfiguration({ layout, plan, state: { contract } }, operator, identities) {
+export function writeConfiguration({ layout, plan, state: { contract } }, operator, identities, hasBootnode) {
   const files = filesOf(layout, operator);
   const { tcp, udp, api } = layout.ports(operator);
   const others = [...identities].filter(([other]) => other !== operator);
@@ -70,7 +71,8 @@ export function writeConfiguration({ layout, plan, state: { contract } }, operat
         DomainType: inNetwork("alan"),
         RegistrySyncOffset: contract.block,
         RegistryContractAddr: contract.address,
-        Bootnodes: [others[0][1].enr],
+        // A node ignores its own record.
+        Bootnodes: [hasBootnode ? others[0][1].enr : identities.get(operator)?.enr],
         DiscoveryProtocolID: inNetwork("discovery_protocol_id"),
         TotalEthereumValidators: 1_000_000,
         Forks: { Alan: 0, GasLimit36: 0 },

@@ -34,7 +34,7 @@ const MEETING_SLOTS = 3;
 const SETTLING_SLOTS = 2;
 /** Of the cluster's attestations, so many must each operator have completed and handed in itself. */
 const OWN_SHARE = 0.9;
-/** Records that a Go node's discovery may look at in a slot. In so small a network it sometimes spins, which would flatter Capstan. */
+/** Records that a Go node's discovery may look at in a slot. If it spun, that would flatter Capstan. */
 const CALM_DISCOVERY = 200;
 /** A Capstan leads the round after that of the second, so blocks leave its round early too. */
 const [SURVIVOR, DEAD] = GO_NODES;
@@ -74,18 +74,19 @@ async function startTwice(net, operator) {
 }
 
 /**
+ * The Go node makes no pause between lookups, so it spins where every node answers at once. Give it a bootnode only if a node must find it later.
  * @param {Network} net
  * @param {{ secondsPerSlot: number, step: (text: string) => void }} input
- * @param {number[]} [goNodes] the other operators are Capstans
+ * @param {{ goNodes: number[], hasBootnode: boolean }} [mix] the other operators are Capstans
  */
-export async function startMixed(net, { secondsPerSlot, step }, goNodes = GO_NODES) {
+export async function startMixed(net, { secondsPerSlot, step }, { goNodes, hasBootnode } = { goNodes: GO_NODES, hasBootnode: false }) {
   const { layout, processes, program } = net;
   await startRelay(net, secondsPerSlot);
   await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: 0, step, beaconOptions: { builder: layout.relayUrl } });
   await startProxies(layout, processes);
   await net.open();
   const identities = await identitiesOf(net);
-  for (const operator of goNodes) writeConfiguration(net, operator, identities);
+  for (const operator of goNodes) writeConfiguration(net, operator, identities, hasBootnode);
   for (const operator of net.plan.operators.filter((one) => !goNodes.includes(one))) net.startOperator(operator);
   await Promise.all(goNodes.map((operator) => startTwice(net, operator)));
   step(`the Go nodes have read the registry in slot ${net.slot}`);
