@@ -16,6 +16,7 @@ const BILL = "capstan-2.0.0-rc.3-x86_64.cdx.json";
 
 const FILES = {
   "clone/Cargo.toml": '[workspace.package]\nversion = "2.0.0-rc.3"\n\n',
+  "clone/deploy/manual/CHANGELOG.md": "# Changelog\n\n## 2.0.0-rc.3\n",
   "clone/.gitignore": "/target\n",
   "clone/.github/SECURITY.md": key.fingerprint.replace(/..../g, "$& "),
   "clone/scripts/package": `#!/bin/sh
@@ -30,7 +31,7 @@ const FILES = {
     process.exitCode = Number(process.env.FAILS === ["everything", ...process.argv.slice(2)].join(" "));`,
   "bin/cargo": `#!/bin/sh
     echo "cargo $*"
-    [ "$1" != test ] || printf 'test result: ok. %s passed\\n' \${PASSED:-7 4 2}
+    [ "$1" != test ] || printf 'test result: ok. %s passed\\n' \${PASSED:-7}
     [ "$FAILS" != "$1 $2" ]`,
   "cargo/advisory-dbs/advisory-db-1/README": "",
 };
@@ -109,8 +110,10 @@ for (const [cause, { before = "true", args = SIGNED, env, code = 1, says }] of O
   "cargo deny fails": { env: { FAILS: "deny --locked" }, says: "cargo deny failed" },
   "cargo-deny is missing": { env: { FAILS: "deny --version" }, code: 2, says: "cargo install" },
   "the advisories have no date": { before: "rm -rf ../cargo", says: "age of the advisories is unknown" },
-  "something released is gone": { env: { FAILS: "test --locked" }, says: "what was released failed" },
-  "the filter finds no test in one crate": { env: { PASSED: "7 4 0" }, says: "no test of what was released ran" },
+  "the changelog lacks the version": { before: "echo '## 2.0.0-rc.31' > deploy/manual/CHANGELOG.md; git commit -am next", says: "the changelog lacks 2.0.0-rc.3" },
+  "the changelog has unreleased changes": { before: "echo '## Unreleased' >> deploy/manual/CHANGELOG.md; git commit -am next", says: "has unreleased changes" },
+  "earlier data does not open": { env: { FAILS: "test --locked" }, says: "what was released failed" },
+  "the filter finds no test": { env: { PASSED: "0" }, says: "no test of what was released ran" },
   "anvil cannot be installed": { env: { FAILS: "setup --only-anvil" }, code: 2, says: "anvil is missing" },
   "a file is modified": { before: "echo >> Cargo.toml", says: "the tree is modified" },
   "a file is untracked": { before: "touch NOTES.md", says: "NOTES.md" },
