@@ -52,7 +52,7 @@ const FULL_COUNTS = {
   CAPSTAN_INSTALL_FROM: undefined,
   CAPSTAN_RELEASED: undefined,
   // With these, a test writes what it should compare.
-  CAPSTAN_RECORD_RELEASE: undefined,
+  CAPSTAN_RECORD_CALLS: undefined,
   CAPSTAN_REWRITE_FIXTURES: undefined,
   UPDATE_HELP: undefined,
   UPDATE_OPENAPI: undefined,

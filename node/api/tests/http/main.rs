@@ -6,7 +6,6 @@ mod bad_day;
 mod contract;
 mod ports;
 mod reference;
-mod released;
 
 use std::sync::Arc;
 
@@ -563,5 +562,15 @@ async fn the_address_of_the_metrics_has_nothing_else() {
     assert_eq!(get(format!("{base}/metrics")).await, get(format!("{api}/metrics")).await);
     for (path, code) in [("/livez", 200), ("/readyz", 503), ("/v1/status", 404), ("/", 404)] {
         assert_eq!(get(format!("{base}{path}")).await.0, code, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn the_first_routes_ignore_unknown_parameters() {
+    let base = start().await;
+    for path in ["/v1/status?", "/v1/duties?from_slot=1&to_slot=2&", "/v1/peers?", "/metrics?"] {
+        let plain = get(format!("{base}{path}")).await;
+        let more = get(format!("{base}{path}_=1&x")).await;
+        assert_eq!((more.0, more.1), (200, plain.1), "{path}");
     }
 }

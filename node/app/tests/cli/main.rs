@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod backup;
+mod calls;
 mod doctor;
 mod duty;
 mod help;
@@ -14,7 +15,6 @@ mod keys;
 mod migration;
 mod node;
 mod registry;
-mod released;
 mod rewards;
 mod run;
 mod staking;

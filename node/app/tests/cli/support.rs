@@ -10,10 +10,6 @@ use std::sync::LazyLock;
 use serde_json::Value;
 use tokio::net::TcpSocket;
 
-/// The variable that names a release's program. It runs in place of this build, and `released::calls` records
-/// its answers.
-pub const RECORD_RELEASE: &str = "CAPSTAN_RECORD_RELEASE";
-
 /// An address on this machine at which nobody answers: the tests hold the port, and do not listen.
 pub fn nowhere() -> &'static str {
     static HELD: LazyLock<(TcpSocket, String)> = LazyLock::new(test_support::http::silent_port);
@@ -61,9 +57,7 @@ impl Place {
 
     /// The binary with these arguments, in the directory, with its own environment.
     pub fn command(&self, args: &[&str]) -> Command {
-        let program =
-            std::env::var_os(RECORD_RELEASE).unwrap_or_else(|| env!("CARGO_BIN_EXE_capstan").into());
-        let mut command = Command::new(program);
+        let mut command = Command::new(env!("CARGO_BIN_EXE_capstan"));
         command.args(args).current_dir(self.dir.path()).env_clear().stdin(Stdio::null());
         command
     }

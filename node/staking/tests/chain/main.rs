@@ -4,6 +4,5 @@
 
 mod example;
 mod registering;
-mod released;
 mod sending;
 mod world;

@@ -1,4 +1,4 @@
-//! The released exit codes and fields of the commands that need a chain.
+//! The exit codes and fields of the commands that need a chain.
 
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 
@@ -6,7 +6,7 @@ use super::checkpoints::Node;
 use super::requests::Layers;
 use super::stake::key;
 use super::*;
-use crate::released::calls;
+use crate::calls;
 
 #[test]
 fn staking_commands_keep_their_exit_codes_and_fields() {

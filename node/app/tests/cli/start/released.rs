@@ -16,7 +16,7 @@ use test_support::beacon_node::{Answer, FakeNode, PATH_GENESIS, PATH_SPEC, SPEC}
 use test_support::http::background;
 
 use super::Node;
-use crate::released::calls;
+use crate::calls;
 use crate::run::place;
 use crate::support::{Place, nowhere};
 

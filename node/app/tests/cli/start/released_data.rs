@@ -28,6 +28,15 @@ fn unpacked(commit: &str) -> Place {
     unpack(&archive(commit))
 }
 
+/// The API's routes that answer a GET, and end.
+fn routes() -> Vec<String> {
+    let document: Value = serde_json::from_str(include_str!("../../../../../deploy/openapi.json")).unwrap();
+    let all = document["paths"].as_object().unwrap().iter();
+    all.filter(|(path, methods)| methods["get"].is_object() && !path.ends_with("/stream"))
+        .map(|(path, _)| path.clone())
+        .collect()
+}
+
 fn kill(mut node: Node<'_>) {
     node.process.0.kill().unwrap();
     node.process.0.wait().unwrap();
@@ -62,16 +71,9 @@ fn opens_whole_though_killed(commit: &str) {
     }
     let mut node = start(&place, &beacon);
     node.until("listening for P2P connections");
-    for line in include_str!("../../../../api/tests/released/routes.txt").lines() {
-        let path = line.strip_prefix("GET ").and_then(|rest| rest.split(' ').next());
-        if let Some(path) = path.filter(|path| !path.ends_with("/stream")) {
-            assert_ne!(node.response(path).split(' ').nth(1), Some("500"), "{path}");
-            assert_ne!(
-                node.get(path),
-                node.get(&format!("{path}-unknown")).replace("-unknown", ""),
-                "{path}"
-            );
-        }
+    for path in routes() {
+        assert_ne!(node.response(&path).split(' ').nth(1), Some("500"), "{path}");
+        assert_ne!(node.get(&path), node.get(&format!("{path}-unknown")).replace("-unknown", ""), "{path}");
     }
     let duties = sled_rows(&old.join("journal"));
     let slots = duties

@@ -1,12 +1,15 @@
 //! Commands as scripts run them. A list in `tests/released/calls` has one a line, in order: its words,
-//! ` => `, and what a release answered.
+//! ` => `, and what it answers.
 
 use std::collections::BTreeSet;
 use std::fs;
 
 use serde_json::Value;
 
-use crate::support::{Ended, Place, RECORD_RELEASE};
+use crate::support::{Ended, Place};
+
+/// The variable that has the answers written to the lists.
+const RECORD: &str = "CAPSTAN_RECORD_CALLS";
 
 /// Adds each field as `.outer[].inner:TYPE`, and without the type, which a null does not tell.
 fn add_fields(path: &str, value: &Value, all: &mut BTreeSet<String>) {
@@ -52,15 +55,15 @@ fn is_implied(word: &str, all: &BTreeSet<String>) -> bool {
     rests.any(|rest| rest.starts_with(['.', '[', ':']))
 }
 
-/// Runs the commands of a list, with `variables` replaced. Each must answer all that is listed; a release's
-/// program adds to the list.
+/// Runs the commands of a list, with `variables` replaced. Each must answer all that is listed; with
+/// [`RECORD`], what else it answers is added.
 pub fn check(list: &str, place: &Place, variables: &[(&str, &str)]) {
     let file = format!("{}/tests/released/calls/{list}.txt", env!("CARGO_MANIFEST_DIR"));
-    let is_recording = std::env::var_os(RECORD_RELEASE).is_some();
+    let is_recording = std::env::var_os(RECORD).is_some();
     let (mut recorded, mut broken) = (String::new(), Vec::new());
     for line in fs::read_to_string(&file).unwrap().lines() {
         let (call, listed) = line.split_once(" => ").unwrap_or((line, ""));
-        assert!(is_recording || listed.contains("exit="), "`{call}` has no answer yet: set {RECORD_RELEASE}");
+        assert!(is_recording || listed.contains("exit="), "`{call}` has no answer yet: set {RECORD}");
         let typed = variables.iter().fold(call.to_owned(), |text, (name, value)| text.replace(name, value));
         let words: Vec<_> = typed.split(' ').collect();
         let ended = place.run(&words);
