@@ -8,9 +8,9 @@ import {State} from "./State.sol";
 abstract contract Operators is State {
     function registerOperator(bytes calldata publicKey, uint256 fee, bool setPrivate) external returns (uint64 id) {
         bytes32 key = keccak256(publicKey);
-        if (operatorsPKs[key] != 0) revert OperatorAlreadyExists();
+        if (operatorsPKs()[key] != 0) revert OperatorAlreadyExists();
         id = ++lastOperatorId;
-        operatorsPKs[key] = id;
+        operatorsPKs()[key] = id;
         Operator storage operator = operators[id];
         operator.owner = msg.sender;
         operator.fee = fee;

@@ -48,8 +48,6 @@ abstract contract State is Errors, Events {
     uint64 internal lastOperatorId;
     mapping(uint64 => Operator) internal operators;
     mapping(uint64 => DeclaredFee) internal declaredFees;
-    /// keccak256(publicKey argument) => id; never cleared, so a key registers once and for all.
-    mapping(bytes32 => uint64) internal operatorsPKs;
     /// keccak256(publicKey || owner) => keccak256(ids as words) with the lowest bit set.
     mapping(bytes32 => bytes32) internal validatorPKs;
     /// keccak256(owner || ids as words) => hash of the cluster's state.
@@ -78,6 +76,15 @@ abstract contract State is Errors, Events {
     mapping(bytes32 => Report) internal reports;
 
     // ---- operators -------------------------------------------------------------------------------
+
+    /// keccak256(publicKey argument) => id; never cleared, so a key registers once and for all.
+    /// No view returns it, so clients read it from the slot that it has in the real registry.
+    function operatorsPKs() internal pure returns (mapping(bytes32 => uint64) storage ids) {
+        uint256 slot = uint256(keccak256("ssv.network.storage.main")) + 1;
+        assembly ("memory-safe") {
+            ids.slot := slot
+        }
+    }
 
     function existing(uint64 id) internal view returns (Operator storage operator) {
         operator = operators[id];

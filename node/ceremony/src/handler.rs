@@ -13,7 +13,7 @@ use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use common::sync::Mutex;
-use dkg::message::{ResultData, limits};
+use dkg::message::{ReshareMessage, ResultData, limits};
 use dkg::operator::Operator;
 use dkg::proof::SignedProof;
 use dkg::refusal::{self, Refusal};
@@ -188,6 +188,7 @@ impl Handler {
                 let request = Arc::clone(&self).compute(read).await?;
                 self.admit_validators(from, route, request.validators())?;
                 self.check_owner(&request).await?;
+                self.check_new_operators(&request).await?;
                 let approved = request.approve();
                 let join = move |handler: &Self| {
                     Ok(handler.operator.reshare(approved, handler.began.elapsed(), &mut rng())?)
@@ -235,6 +236,19 @@ impl Handler {
             Err(error) => {
                 tracing::warn!(%owner, "cannot check an owner's signature: {error}");
                 Err(Refusal::NoChain.into())
+            }
+        }
+    }
+
+    /// An owner may have signed a false list of keys, and a share that is dealt cannot be taken back.
+    async fn check_new_operators(&self, request: &OwnerRequest<ReshareMessage>) -> Result<(), RequestError> {
+        let _turn = self.chain_calls.acquire().await.map_err(|_| RequestError::Refused(Refusal::Failed))?;
+        match self.accounts.unregistered(&request.new_operators()).await {
+            Ok(None) => Ok(()),
+            Ok(Some(id)) => Err(Refusal::UnverifiedKey(id).into()),
+            Err(error) => {
+                tracing::warn!("cannot verify operators' keys: {error}");
+                Err(Refusal::KeysUnchecked.into())
             }
         }
     }

@@ -78,6 +78,12 @@ pub enum Refusal {
     /// The owner's signature cannot be checked now.
     #[error("this operator cannot check the owner's signature: its execution client is not responding")]
     NoChain,
+    /// A new operator has another key in the registry contract, or none.
+    #[error("unverified operator key: the contract does not have the request's key for operator {0}")]
+    UnverifiedKey(OperatorId),
+    /// The new operators' keys cannot be checked now.
+    #[error("this operator cannot verify the new operators' keys: its execution client is not responding")]
+    KeysUnchecked,
     /// Duplicate ceremony id.
     #[error("duplicate ceremony id: start a new ceremony")]
     Known,

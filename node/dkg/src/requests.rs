@@ -1,5 +1,7 @@
 //! How an operator validates a request, and how it joins a ceremony.
 
+use std::collections::BTreeSet;
+
 use crypto::bls::{PublicKey, SecretKey};
 use crypto::field::Scalar;
 use crypto::rsa::OperatorPublicKey;
@@ -317,6 +319,15 @@ impl<T: Encode> OwnerRequest<T> {
             message,
         };
         messages.into_iter().map(approve).collect()
+    }
+}
+
+impl OwnerRequest<ReshareMessage> {
+    /// The operators that would get shares, each once, with the text of its key.
+    pub fn new_operators(&self) -> Vec<(OperatorId, Vec<u8>)> {
+        let all = self.messages.iter().flat_map(|message| message.reshare.new_operators.iter());
+        let distinct: BTreeSet<_> = all.map(|operator| (operator.id, operator.key.to_vec())).collect();
+        distinct.into_iter().collect()
     }
 }
 

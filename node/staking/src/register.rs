@@ -185,7 +185,7 @@ impl<'a> Plan<'a> {
         (done, items): (&[Item], &'a [Item]),
         freed: &BTreeMap<OperatorId, u32>,
     ) -> Result<Self> {
-        check_operators(&operators_in(items), history)?;
+        check_operators(registry, &operators_in(items), history).await?;
         check_nonce(items, history)?;
         let parts = batches(items, registry.gas_for_validators().await?);
         let batches: Vec<_> = parts.iter().map(|part| to_batch(part)).collect();
@@ -380,9 +380,13 @@ fn operators_in(items: &[Item]) -> BTreeSet<(OperatorId, &str)> {
 
 /// Checks the file's operator keys: a share encrypted to a wrong key is unusable, but its registration is
 /// still charged for.
-fn check_operators(operators: &BTreeSet<(OperatorId, &str)>, history: &History) -> Result<()> {
+async fn check_operators(
+    registry: &Registry,
+    operators: &BTreeSet<(OperatorId, &str)>,
+    history: &History,
+) -> Result<()> {
     let ids: Vec<_> = operators.iter().map(|(id, _)| *id).collect();
-    for (registered, (_, text)) in history.operators(&ids)?.iter().zip(operators) {
+    for (registered, (_, text)) in history.operators(registry, &ids).await?.iter().zip(operators) {
         if !registered.has_key(text) {
             unfit!(
                 "has a key for operator {} that differs from the registered key: that operator could not decrypt its shares. \

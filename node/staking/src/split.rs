@@ -81,8 +81,11 @@ impl Staking {
             return Err(Error::Argument("no committee specified".to_owned()));
         }
         let history = History::read_for_shares(registry, owner, &committees.concat()).await?;
-        let operators =
-            Arc::new(committees.iter().map(|ids| history.operators(ids)).collect::<Result<Vec<_>, _>>()?);
+        let mut operators = Vec::new();
+        for ids in &committees {
+            operators.push(history.operators(registry, ids).await?);
+        }
+        let operators = Arc::new(operators);
         let next = history.next_nonce();
         let first = split.first_nonce.map_or(next, u64::from);
         let registrations_before =

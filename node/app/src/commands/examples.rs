@@ -93,7 +93,8 @@ ssv-dkg. If an operator fails, the command names that operator and writes no fil
 Examples:
   capstan dkg init --network hoodi --operators 1,2,3,4 --operators-file operators_info.json \\
       --owner 0x0123456789abcdef0123456789abcdef01234567 \\
-      --withdrawal 0x0123456789abcdef0123456789abcdef01234567 --first-nonce 0 --validators 10
+      --withdrawal 0x0123456789abcdef0123456789abcdef01234567 --validators 10 \\
+      --execution-url http://127.0.0.1:8545
   capstan dkg init --network hoodi --operators 1,2,3,4 --execution-url http://127.0.0.1:8545 \\
       --operator-url 1=https://one.example:3030 --operator-url 2=https://two.example:3030 \\
       --operator-url 3=https://three.example:3030 --operator-url 4=https://four.example:3030 \\
@@ -125,8 +126,8 @@ Example:
   capstan dkg reshare --network hoodi --operators 1,2,3,4 --new-operators 2,3,4,9 \\
       --operators-file operators_info.json --proofs proofs.json \\
       --owner 0x0123456789abcdef0123456789abcdef01234567 \\
-      --withdrawal 0x0123456789abcdef0123456789abcdef01234567 --first-nonce 12 \\
-      --signer-key-file owner.key";
+      --withdrawal 0x0123456789abcdef0123456789abcdef01234567 \\
+      --execution-url http://127.0.0.1:8545 --signer-key-file owner.key";
 
 pub(crate) const DKG_PING: &str = "\
 Each response must be signed with the operator's key from the file. The exit code is 1 when an

@@ -16,8 +16,9 @@ use ::dkg::message::{ErrorText, limits};
 use ::dkg::operator::Operator;
 use ::dkg::proof::SignedProof;
 use ::dkg::terms::Deposit;
-use alloy_primitives::{Address, Bytes, address};
+use alloy_primitives::{Address, Bytes, U256, address};
 use clap::Parser;
+use contracts_abi::operator_key;
 use crypto::rsa::OperatorPrivateKey;
 use keyshares::Keyshares;
 use rustls::ServerConfig;
@@ -28,7 +29,7 @@ use test_support::rpc::RpcError;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use types::{Decode, OperatorId};
+use types::{Decode, NetworkRules, OperatorId};
 
 use self::bad::Conduct;
 use super::files::ValidatorFiles;
@@ -102,11 +103,23 @@ pub(crate) fn authority() -> PathBuf {
     certificate("authority.pem")
 }
 
-/// An execution client on which `SAFE` is a contract that takes the signature `0x5afe` alone.
+/// An execution client of Hoodi, on which operators 1 to 7 have [`KEYS`], and `SAFE` is a contract that takes
+/// the signature `0x5afe` alone.
 fn execution_client() -> String {
-    test_support::execution::serve(|method, params| {
+    let hoodi = NetworkRules::builtin("hoodi").unwrap();
+    let slot = |pem: &String| {
+        let text = OperatorPrivateKey::from_pem(pem).unwrap().public_key().to_base64();
+        json!([hoodi.contract, operator_key::id_slot(text.as_bytes()), "latest"])
+    };
+    let slots: Vec<_> = KEYS.iter().map(slot).collect();
+    test_support::execution::serve(move |method, params| {
         let is_good = |data: &str| data.starts_with("0x1626ba7e") && data.contains("25afe000000");
         Ok(match method {
+            "eth_chainId" => json!(U256::from(hoodi.chain_id)),
+            "eth_getStorageAt" => {
+                let place = slots.iter().position(|slot| (0..3).all(|at| slot[at] == params[at]));
+                json!(U256::from(place.map_or(0, |place| place + 1)))
+            }
             "eth_blockNumber" => json!("0x10"),
             "eth_getCode" => json!(if params[0] == json!(SAFE) { "0x60" } else { "0x" }),
             "eth_call" if params[0]["data"].as_str().is_some_and(is_good) => {
@@ -171,8 +184,18 @@ impl World {
         self.dir.path().join(name)
     }
 
-    /// Runs `capstan dkg ...` with the common arguments; returns its directory.
+    /// Runs `capstan dkg ...` with the common arguments, trusting the file of operators; returns its directory.
     async fn run(&self, words: &str, owner: Address, out: &str) -> anyhow::Result<Option<PathBuf>> {
+        let waiver = if words.starts_with("resign") { "" } else { "--trust-operators-file" };
+        self.run_without_waiver(&format!("{words} {waiver}"), owner, out).await
+    }
+
+    async fn run_without_waiver(
+        &self,
+        words: &str,
+        owner: Address,
+        out: &str,
+    ) -> anyhow::Result<Option<PathBuf>> {
         let (dir, out) = (self.dir.path().display(), self.path(out));
         let common = format!(
             "--network hoodi --owner {owner} --withdrawal {OWNER} --operators-file {dir}/operators.json --ca-file {dir}/ca.pem --out {}",
@@ -260,6 +283,36 @@ async fn keys_are_made_signed_anew_and_given_to_others() {
         "{error}"
     );
     assert!(!world.path("none").exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_share_is_dealt_to_an_unverified_key() {
+    let world = World::new().await;
+    let init = "init --operators 1,2,3,4 --first-nonce 0";
+    let dir = world.run(init, OWNER, "first").await.unwrap().unwrap();
+    let reshare = format!(
+        "reshare --operators 1,2,3,4 --new-operators 2,3,4,5 --first-nonce 1 --proofs {} --signer-key-file {}",
+        dirs(&dir)[0].join("proofs.json").display(),
+        world.path("owner.key").display()
+    );
+    for words in [init, &reshare] {
+        let error = world.run_without_waiver(words, OWNER, "none").await.unwrap_err();
+        assert!(error.to_string().contains("unverified operator keys: give --execution-url"), "{error}");
+        assert_eq!(crate::exit::Exit::of(&error), crate::exit::Exit::Usage);
+    }
+
+    // The initiator trusts a file in which a stranger is operator 5. The operators do not.
+    let stop = CancellationToken::new();
+    let _guard = stop.clone().drop_guard();
+    let stranger = OperatorPrivateKey::generate().unwrap();
+    let address = operator(5, &stranger.to_pem(), &execution_client(), world.path("stranger"), &stop).await;
+    let mut listed: Vec<serde_json::Value> = read(&world.path("operators.json"));
+    listed[4] = json!({ "id": 5, "public_key": stranger.public_key().to_base64(), "ip": address });
+    fs::write(world.path("operators.json"), json!(listed).to_string()).unwrap();
+    let error = world.run(&reshare, OWNER, "none").await.unwrap_err().to_string();
+    assert!(error.contains("operator 2 refused the request: \"unverified operator key"), "{error}");
+    assert!(error.contains("key for operator 5") && !world.path("none").exists(), "{error}");
+    assert_eq!(world.kept(2), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -13,7 +13,7 @@ use registry::Registry;
 use rustls::ServerConfig;
 use staking::chain::accounts::Accounts;
 use tokio_util::sync::CancellationToken;
-use types::ChainRules;
+use types::{ChainRules, NetworkRules};
 
 use crate::config::{DkgSection, NodeConfig};
 use crate::errors::usage;
@@ -64,7 +64,7 @@ pub async fn run(
     };
     let signer = Signer::new(key, version(&section.protocol_version)?);
     let operator = Operator::new(id, signer, Some(chain.beacon.genesis.genesis_fork_version));
-    let accounts = Accounts::new(config.execution.urls, Some(chain.network.chain_id));
+    let accounts = Accounts::new(config.execution.urls, Some(NetworkRules::clone(&chain.network)));
     tracing::info!(address = %server.address(), operator = %id, "ready for key ceremonies");
     let handler = Arc::new(Handler::new(operator, accounts, section.results_dir, CORES));
     server.serve(handler, stop.cancelled_owned()).await;

@@ -333,7 +333,13 @@ impl Follower {
         }
         let (last, registered) = self.read_after(client, block, head, &mut book).await?;
         let contract = Contract { client, address: self.setup.rules.contract, block: last.number };
-        let confirmed = contract.confirm(&book).await;
+        let confirmed = async {
+            if let Some(own) = candidate.own_operator {
+                contract.confirm_own_id(own.get(), &self.setup.own_text).await?;
+            }
+            contract.confirm(&book).await
+        };
+        let confirmed = Box::pin(confirmed).await;
         let is_operator_new = match (candidate.own_operator, registered) {
             (Some(_), _) => false,
             (None, Some(place)) => self.is_first_registration(client, place).await.map_err(failed)?,

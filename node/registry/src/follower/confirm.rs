@@ -1,5 +1,4 @@
-//! Checks a checkpoint against the contract's current state, as far as possible. Sends no transactions, only
-//! `eth_call`s.
+//! Checks a checkpoint against the contract's current state, as far as possible. Sends no transactions.
 //!
 //! Each cluster's tuple, which includes its validator count, is checked against the hash that the contract
 //! stores. Each key is confirmed with its owner and operators by simulating its exit request, and each
@@ -17,7 +16,7 @@ use alloy_primitives::{Bytes, U64, U256};
 use contracts_abi::call::{operator, validator};
 use contracts_abi::view::accounting::Books;
 use contracts_abi::view::{self, OperatorView};
-use contracts_abi::{Cluster, ClusterRef, Generation, Revert};
+use contracts_abi::{Cluster, ClusterRef, Generation, Revert, operator_key};
 use execution::{CallError, Client};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
@@ -90,8 +89,7 @@ impl Contract<'_> {
         })
     }
 
-    /// Whether any operator was ever registered with this key; `None` if unknown. The contract never says
-    /// which operator.
+    /// Whether any operator was ever registered with this key; `None` if unknown.
     pub(super) async fn has_key(self, text: &[u8]) -> Result<Option<bool>, CallError> {
         let Ok(text) = std::str::from_utf8(text) else { return Ok(None) };
         Ok(match self.call(ANYBODY, operator::register(text, U256::ZERO, false).calldata).await? {
@@ -99,6 +97,28 @@ impl Contract<'_> {
             Err(Revert::Registry { name: "OperatorAlreadyExists", .. }) => Some(true),
             Err(_) => None,
         })
+    }
+
+    /// Fails if the contract has our key under another id than `listed`. That would hide our validators, and
+    /// let copies of their shares sign.
+    pub(super) async fn confirm_own_id(self, listed: u64, text: &[u8]) -> Result<(), ConfirmError> {
+        let question = (self.address, operator_key::id_slot(text), U64::from(self.block));
+        let registered = match self.client.call("eth_getStorageAt", question).await {
+            Err(CallError::Refused { .. }) => U256::ZERO,
+            answer => answer?,
+        };
+        // An unusual encoding of the key, or a client without the method, must not keep a node from starting.
+        if registered.is_zero() {
+            tracing::warn!(
+                operator = listed,
+                "operator id not confirmed by the contract: check that it is yours (CHECKPOINTS.md)"
+            );
+        } else if registered != U256::from(listed) {
+            return Err(mismatch(format!(
+                "this node's key belongs to operator {registered} in the contract, not to {listed}"
+            )));
+        }
+        Ok(())
     }
 
     /// Checks `book` against the contract. Returns and logs the mismatches that are no reason to reject it.

@@ -97,7 +97,7 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
         let row = Registration { key: key(99), ..registration(rows, 12).clone() };
         rows.push(Row::Registration(row));
     };
-    let lies: [(&str, Lie); 15] = [
+    let lies: [(&str, Lie); 16] = [
         ("belongs to another network", |head, _| head.chain_id = 1),
         ("belongs to another network", |head, _| head.contract = Address::repeat_byte(1)),
         ("is not in the chain", |head, _| head.block_hash = Root::repeat_byte(1)),
@@ -129,6 +129,12 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
         ("operator 3 differs", |_, rows| {
             let Row::Operator(row) = &mut rows[2] else { panic!("operators come first") };
             row.owner = Address::repeat_byte(1);
+        }),
+        ("key belongs to operator 1 in the contract, not to 2", |_, rows| {
+            let [Row::Operator(one), Row::Operator(two), ..] = &mut rows[..] else {
+                panic!("operators come first")
+            };
+            std::mem::swap(&mut one.public_text, &mut two.public_text);
         }),
         ("has no operator 8", |_, rows| {
             let (owner, public_text) = (account(0).address(), b"new".to_vec());

@@ -1,7 +1,9 @@
-//! Verifies an account's signature: by its key or, for a contract, by `isValidSignature` (EIP-1271).
+//! What a ceremony asks of the chain: whether an account signed, by its key or, for a contract, by
+//! `isValidSignature` (EIP-1271); and whether operators have the keys that a request names.
 
 use alloy_primitives::{Address, B256};
 use contracts_abi::account::{is_signed_by, is_valid_signature_call, read_is_valid_signature};
+use types::{NetworkRules, OperatorId};
 
 use super::error::ChainError;
 use super::rpc::Rpc;
@@ -14,14 +16,14 @@ const GAS: u64 = 5_000_000;
 #[derive(Clone)]
 pub struct Accounts {
     urls: Vec<String>,
-    chain_id: Option<u64>,
+    network: Option<NetworkRules>,
 }
 
 impl Accounts {
-    /// Does not connect yet. With a chain id, clients on other chains are rejected.
+    /// Does not connect yet. With a network, clients on other chains are rejected.
     #[must_use]
-    pub const fn new(urls: Vec<String>, chain_id: Option<u64>) -> Self {
-        Self { urls, chain_id }
+    pub const fn new(urls: Vec<String>, network: Option<NetworkRules>) -> Self {
+        Self { urls, network }
     }
 
     /// Whether `account` signed `hash`.
@@ -29,14 +31,52 @@ impl Accounts {
     /// # Errors
     /// The last error, if all clients fail.
     pub async fn signed(&self, account: Address, hash: B256, signature: &[u8]) -> Result<bool, ChainError> {
-        let mut last = None;
+        let mut last = no_client();
         for url in &self.urls {
             match self.ask_client(url, account, hash, signature).await {
                 Ok(signed) => return Ok(signed),
-                Err(error) => last = Some(error),
+                Err(error) => last = error,
             }
         }
-        Err(last.unwrap_or(ChainError::Url { url: "(no execution client URL)".to_owned() }))
+        Err(last)
+    }
+
+    /// The first of these operators whose key the registry contract does not confirm. Without a network,
+    /// that is the contract of the client's public chain; a private chain then has none to ask.
+    ///
+    /// # Errors
+    /// The last error, if all clients fail.
+    pub async fn unregistered(
+        &self,
+        keys: &[(OperatorId, Vec<u8>)],
+    ) -> Result<Option<OperatorId>, ChainError> {
+        let mut last = no_client();
+        for url in &self.urls {
+            match self.ask_registry(url, keys).await {
+                Ok(found) => return Ok(found),
+                Err(error) => last = error,
+            }
+        }
+        Err(last)
+    }
+
+    async fn ask_registry(
+        &self,
+        url: &str,
+        keys: &[(OperatorId, Vec<u8>)],
+    ) -> Result<Option<OperatorId>, ChainError> {
+        let rpc = self.open(url).await?;
+        let contract = match &self.network {
+            Some(network) => Some(network.contract),
+            None => public_contract(rpc.chain_id().await?),
+        };
+        let Some(contract) = contract else { return Ok(None) };
+        for (id, text) in keys {
+            if !rpc.is_operator_key(contract, *id, text).await? {
+                return Ok(Some(*id));
+            }
+        }
+        Ok(None)
     }
 
     /// Whether any client is up now.
@@ -53,7 +93,7 @@ impl Accounts {
 
     async fn open(&self, url: &str) -> Result<Rpc, ChainError> {
         let rpc = Rpc::connect(url).await?;
-        if let Some(expected) = self.chain_id {
+        if let Some(expected) = self.network.as_ref().map(|network| network.chain_id) {
             let found = rpc.chain_id().await?;
             if found != expected {
                 return Err(ChainError::OtherChain {
@@ -83,4 +123,14 @@ impl Accounts {
             Err(error) => Err(error),
         }
     }
+}
+
+fn no_client() -> ChainError {
+    ChainError::Url { url: "(no execution client URL)".to_owned() }
+}
+
+/// The registry contract of a public chain.
+fn public_contract(chain_id: u64) -> Option<Address> {
+    let mut networks = NetworkRules::builtin_names().filter_map(|name| NetworkRules::builtin(name).ok());
+    networks.find(|network| network.chain_id == chain_id).map(|network| network.contract)
 }

@@ -1,9 +1,9 @@
 //! Uses a registry checkpoint instead of older events.
 //!
 //! The checkpoint is fetched on first use, and its block must be canonical. The contract confirms the owner's
-//! clusters and, by their counts, that no registration is missing. Nonces and operator keys are trusted: the
-//! contract has neither. A mismatched cluster tuple affects only that cluster, as without a checkpoint:
-//! contracts have changed tuples without an event.
+//! clusters and, by their counts, that no registration is missing. An operator's key is verified when it is
+//! used ([`History::operators`]). Nonces are trusted: the contract has none. A mismatched cluster tuple
+//! affects only that cluster, as without a checkpoint: contracts have changed tuples without an event.
 
 use std::collections::BTreeMap;
 use std::fs::File;

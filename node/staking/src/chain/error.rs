@@ -401,6 +401,15 @@ pub enum ChainError {
         /// Details.
         what: String,
     },
+    /// The contract does not confirm an operator's key from a checkpoint.
+    #[error(
+        "unverified operator key: the contract does not have the checkpoint's key for operator {id}. Use other checkpoint \
+         sources, or no checkpoint and an --execution-url that has all of the contract's logs"
+    )]
+    UnverifiedKey {
+        /// Its id.
+        id: OperatorId,
+    },
     /// The chain knows no such operator.
     #[error("operator {id} is not registered on this network: check the ids")]
     UnknownOperator {

@@ -279,10 +279,26 @@ impl History {
     }
 
     /// The operators with these ids, in the order asked for. The history must have been read with operators.
+    /// Shares are encrypted to these keys, so the contract must confirm each that is from a checkpoint.
     ///
     /// # Errors
-    /// [`ChainError`]: an operator is unknown or removed, or registered something that is no key.
-    pub fn operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
+    /// [`ChainError`]: an operator is unknown or removed, registered something that is no key, or has
+    /// another key in the contract.
+    pub async fn operators(
+        &self,
+        registry: &Registry,
+        ids: &[OperatorId],
+    ) -> Result<Vec<RegisteredOperator>, ChainError> {
+        let operators = self.unverified_operators(ids)?;
+        for operator in &operators {
+            if self.before.operators.iter().any(|row| row.id == operator.id.get()) {
+                Box::pin(registry.verify_operator(operator)).await?;
+            }
+        }
+        Ok(operators)
+    }
+
+    fn unverified_operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
         let mut known = checkpoint_operators(&self.before);
         self.events.iter().for_each(|event| apply_operator_event(&mut known, event));
         if let Some(&id) = ids.iter().find(|id| self.before.block.is_some() && !known.contains_key(&id.get()))

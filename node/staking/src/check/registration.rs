@@ -1,6 +1,7 @@
 //! Checks on chain that nodes will accept each validator's registration, and checks its fee recipient.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use alloy_primitives::Address;
 use common::words::plural;
@@ -32,7 +33,10 @@ pub async fn check(
         let (mut one, claim) = (Candidate::new(*key, Some(owner)), history.claim(key));
         if let Some(registration) = registrations.get(key) {
             let ids = &registration.operators;
-            let operators = committees.entry(ids).or_insert_with(|| history.operators(ids));
+            let operators = match committees.entry(ids) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => entry.insert(history.operators(registry, ids).await),
+            };
             (one.operators, one.block) = (ids.clone(), Some(registration.block));
             let ignored = claim.ignored_for.map(|holder| (Answer::No, ignored_message(holder)));
             one.record(

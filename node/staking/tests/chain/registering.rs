@@ -48,8 +48,12 @@ async fn clusters_may_alternate_in_one_file() {
     let mut items = Vec::new();
     for (number, ids) in [(1, FOUR), (2, FOUR), (3, other), (4, FOUR)] {
         let ids = ids.map(OperatorId);
-        let found =
-            History::read(&registry, account(1), &ids, Proof::Whole).await.unwrap().operators(&ids).unwrap();
+        let found = History::read(&registry, account(1), &ids, Proof::Whole)
+            .await
+            .unwrap()
+            .operators(&registry, &ids)
+            .await
+            .unwrap();
         let committee = keyshares::split::Committee { owner: account(1), operators: &found };
         items.push(committee.split(&secret(number), u64::from(number) - 1, &mut rand::rng()).unwrap());
     }

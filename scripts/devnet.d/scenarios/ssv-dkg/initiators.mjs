@@ -56,6 +56,8 @@ const capstan = {
     const args = [
       ...["dkg", verb, ...sharedArgs(request), "--operators", operators.join(), "--operators-file", operatorsFile, "--ca-file", AUTHORITIES],
       ...["--withdrawal", withdrawal, "--first-nonce", String(nonce), "--out", out],
+      // No contract runs here that could confirm the keys.
+      ...(verb === "resign" ? [] : ["--trust-operators-file"]),
       ...(newOperators ? ["--new-operators", newOperators.join()] : []),
       ...(proofs ? ["--proofs", proofs, "--signer-key-file", net.layout.accountFile(OWNER)] : ["--validators", String(validators)]),
     ];

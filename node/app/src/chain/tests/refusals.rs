@@ -203,7 +203,8 @@ async fn an_operator_that_nodes_ignore_gets_no_shares() {
     world.behind_a_faulty_client().omitted.store(1, std::sync::atomic::Ordering::SeqCst);
     let (registry, ids) = (world.registry().await, [OperatorId(5)]);
     for proof in [Proof::Whole, Proof::Within(std::time::Duration::MAX)] {
-        let found = History::read(&registry, account(1), &ids, proof).await.unwrap().operators(&ids);
+        let history = History::read(&registry, account(1), &ids, proof).await.unwrap();
+        let found = history.operators(&registry, &ids).await;
         assert!(matches!(found, Err(ChainError::IgnoredOperator { .. })), "{proof:?}");
     }
 }

@@ -144,7 +144,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     assert!(matches!(done, OperatorRegistered::Sent { operator_id: 1, .. }));
     let ids = [OperatorId(1)];
     let history = History::read(&world.registry().await, Address::ZERO, &ids, Proof::Whole).await.unwrap();
-    let found = history.operators(&ids).unwrap();
+    let found = history.operators(&world.registry().await, &ids).await.unwrap();
     assert_eq!(found[0].text, OPERATORS[0].public_key().to_base64());
     let json = serde_json::to_value(&done).unwrap();
     assert_eq!(json["operator_id"], 1);

@@ -15,7 +15,7 @@ use common::address;
 use common::networks;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
-use crate::chain::history::History;
+use crate::chain::history::{History, RegisteredOperator};
 use crate::chain::{Amount, Asset, Registry};
 use crate::exit::usage;
 use crate::output::Output;
@@ -49,6 +49,31 @@ pub struct ReachArgs {
     /// Number of concurrent ceremonies. Lower it if ceremonies fail as too slow
     #[arg(long, value_name = "N", default_value_t = AT_ONCE, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub at_once: u8,
+}
+
+/// The waiver of the commands that deal new shares.
+#[derive(Debug, Clone, Args)]
+pub struct TrustArgs {
+    /// Without --execution-url, use the keys in --operators-file unverified. Whoever wrote a false file gets
+    /// the validators' keys
+    #[arg(long)]
+    pub trust_operators_file: bool,
+}
+
+impl TrustArgs {
+    /// Fails if the operators' keys are unverified, and that was not waived.
+    ///
+    /// # Errors
+    /// Neither `--execution-url` nor the waiver was given.
+    pub fn check(&self, reach: &ReachArgs) -> anyhow::Result<()> {
+        if reach.execution_url.is_some() || self.trust_operators_file {
+            return Ok(());
+        }
+        Err(usage(
+            "unverified operator keys: give --execution-url, to check the file's keys against the contract. If you have \
+             checked them yourself, pass --trust-operators-file",
+        ))
+    }
 }
 
 /// The validators' parameters.
@@ -93,10 +118,11 @@ fn parse_operator_url(text: &str) -> Result<(OperatorId, String), String> {
     Ok((id, url.to_owned()))
 }
 
-/// The network's rules, and the owner's history if an execution client was given.
+/// The network's rules, and what the chain says if an execution client was given.
 struct ChainState {
     rules: NetworkRules,
-    history: Option<History>,
+    next_nonce: Option<u64>,
+    registered: Vec<RegisteredOperator>,
 }
 
 /// Everything that a ceremony needs to begin.
@@ -122,14 +148,14 @@ pub async fn prepare(
     let rules = networks::by_name_or_file(&terms.network)?;
     rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
     files::can_write(&terms.out)?;
-    let history = match &reach.execution_url {
-        None => None,
-        Some(url) => {
-            let registry = Registry::open(url, &rules).await?.with_reporter(std::sync::Arc::new(out));
-            Some(History::read_for_shares(&reach.basis.apply_to(registry)?, terms.owner, ids).await?)
-        }
-    };
-    let chain = ChainState { rules, history };
+    let mut chain = ChainState { rules, next_nonce: None, registered: Vec::new() };
+    if let Some(url) = &reach.execution_url {
+        let registry = Registry::open(url, &chain.rules).await?.with_reporter(std::sync::Arc::new(out));
+        let registry = reach.basis.apply_to(registry)?;
+        let history = History::read_for_shares(&registry, terms.owner, ids).await?;
+        chain.next_nonce = Some(history.next_nonce());
+        chain.registered = history.operators(&registry, ids).await?;
+    }
     let first = chain.terms(terms)?;
     let operators = chain.operators(reach, ids)?;
     Ok(Prepared { operators, first, network: chain.rules.name })
@@ -149,8 +175,7 @@ impl ChainState {
                 usage(format!("--fork-version is required: {} is not a public network", self.rules.name))
             })?,
         };
-        let next = self.history.as_ref().map(History::next_nonce);
-        let nonce = match (args.first_nonce.map(u64::from), next) {
+        let nonce = match (args.first_nonce.map(u64::from), self.next_nonce) {
             (Some(given), Some(next)) if given < next => {
                 return Err(usage(format!(
                     "--first-nonce {given} is already used: the owner's next nonce is {next}"
@@ -180,35 +205,33 @@ impl ChainState {
         Ok(terms)
     }
 
-    /// Merges the operators of the file and the flags. Keys must match the chain's: others would be refused
-    /// later.
+    /// Merges the operators of the file and the flags. Keys must match the chain's: shares are encrypted to
+    /// them.
     fn operators(&self, reach: &ReachArgs, ids: &[OperatorId]) -> anyhow::Result<Operators> {
         let mut entries = match &reach.operators_file {
             Some(file) => client::read(file)?,
             None => Vec::new(),
         };
         entries.retain(|entry| ids.contains(&entry.id));
-        if let Some(history) = &self.history {
-            for operator in history.operators(ids)? {
-                let url = reach.operator_url.iter().find(|(id, _)| *id == operator.id).map(|(_, url)| url);
-                let listed = entries.iter_mut().find(|entry| entry.id == operator.id);
-                match (url, listed) {
-                    (_, Some(entry)) if !operator.has_key(&entry.public_key) => {
-                        return Err(usage(format!(
-                            "the key of operator {} in the file differs from its key on chain: get an up-to-date file",
-                            entry.id
-                        )));
-                    }
-                    (Some(url), Some(entry)) => entry.ip = Some(url.clone()),
-                    (Some(url), None) => {
-                        entries.push(Entry {
-                            id: operator.id,
-                            public_key: operator.text,
-                            ip: Some(url.clone()),
-                        });
-                    }
-                    (None, _) => {}
+        for operator in &self.registered {
+            let url = reach.operator_url.iter().find(|(id, _)| *id == operator.id).map(|(_, url)| url);
+            let listed = entries.iter_mut().find(|entry| entry.id == operator.id);
+            match (url, listed) {
+                (_, Some(entry)) if !operator.has_key(&entry.public_key) => {
+                    return Err(usage(format!(
+                        "the key of operator {} in the file differs from its key on chain: get an up-to-date file",
+                        entry.id
+                    )));
                 }
+                (Some(url), Some(entry)) => entry.ip = Some(url.clone()),
+                (Some(url), None) => {
+                    entries.push(Entry {
+                        id: operator.id,
+                        public_key: operator.text.clone(),
+                        ip: Some(url.clone()),
+                    });
+                }
+                (None, _) => {}
             }
         }
         reach.open(&entries)

@@ -14,7 +14,7 @@ use common::{parse_errors, text};
 use serde::Serialize;
 use types::{Encode, OperatorId};
 
-use super::args::{Prepared, ReachArgs, TermsArgs, prepare};
+use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
 use crate::chain::accounts::Accounts;
 use crate::chain::args::committee;
 use crate::chain::{nonce, signer_key};
@@ -77,6 +77,9 @@ pub struct ReshareArgs {
     /// Shared arguments.
     #[command(flatten)]
     pub request: RequestArgs,
+    /// Whether unverified keys may be used.
+    #[command(flatten)]
+    pub trust: TrustArgs,
 }
 
 /// The text that the owner must sign first.
@@ -192,6 +195,7 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     everybody.sort_unstable();
     everybody.dedup();
     let Prepared { operators, first, network } = prepare(reach, terms, &everybody, out).await?;
+    args.trust.check(reach)?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
     let messages =
         build_messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;

@@ -3,7 +3,7 @@
 use clap::Args;
 use types::OperatorId;
 
-use super::args::{Prepared, ReachArgs, TermsArgs, prepare};
+use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
 use crate::chain::args::committee;
 use crate::chain::nonce;
 use crate::output::Output;
@@ -23,6 +23,9 @@ pub struct InitArgs {
     /// How to reach the operators.
     #[command(flatten)]
     pub reach: ReachArgs,
+    /// Whether unverified keys may be used.
+    #[command(flatten)]
+    pub trust: TrustArgs,
 }
 
 /// Runs the command.
@@ -32,6 +35,7 @@ pub struct InitArgs {
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let Prepared { operators, first, network } = prepare(&args.reach, &args.terms, &ids, out).await?;
+    args.trust.check(&args.reach)?;
     let committee = operators.committee(&ids)?;
     let terms = (0..u64::from(args.validators)).map(|more| {
         let nonce = nonce::later(first.nonce, more);

@@ -45,12 +45,12 @@ pub struct OperatorArgs {
     /// Port to listen on
     #[arg(long, value_name = "N", default_value_t = 3030)]
     pub port: u16,
-    /// Execution client, to verify owners' signatures; repeat for several. Without one, resign and reshare
-    /// are refused
+    /// Execution client, to verify owners' signatures and new operators' keys; repeat for several. Without
+    /// one, resign and reshare are refused
     #[arg(long, value_name = "URL")]
     pub execution_url: Vec<String>,
-    /// Refuse requests for any other chain: name of a public network
-    #[arg(long, value_name = "NAME")]
+    /// Refuse requests for any other chain: name of a built-in network, or a network file
+    #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// Directory for the files of finished ceremonies
     #[arg(long, value_name = "DIR", default_value = "ceremonies")]
@@ -69,16 +69,11 @@ pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
     logging::start(&LogSection { level: "info".to_owned(), format: LogFormat::Text })?;
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     let tls = tls(&args.tls_cert, &args.tls_key)?;
-    let (chain, chain_id) = match &args.network {
-        None => (None, None),
-        Some(name) => {
-            let rules = networks::by_name_or_file(name)?;
-            (chain_of(&rules.name), Some(rules.chain_id))
-        }
-    };
+    let network = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
+    let chain = network.as_ref().and_then(|rules| chain_of(&rules.name));
     let operator = Operator::new(args.id, Signer::new(key, version(&args.protocol_version)?), chain);
     let urls = args.execution_url.iter().flat_map(|text| common::urls::split(text)).map(str::to_owned);
-    let accounts = Accounts::new(urls.collect(), chain_id);
+    let accounts = Accounts::new(urls.collect(), network);
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let handler = Arc::new(Handler::new(operator, accounts, args.out.clone(), cores));
     let stop = stop_on_signals()?;

@@ -10,7 +10,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use checkpoint::{Reader, Row, Standing};
-use crypto::rsa::OperatorPublicKey;
+use crypto::keystore::{Kdf, Password, ValidatorKeystore};
+use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use test_support::Process;
 use test_support::execution::proxy::{self, Faults};
 use test_support::execution::pruning::Pruning;
@@ -376,6 +377,50 @@ fn the_staking_commands_begin_from_a_node_or_a_checkpoint() {
     assert_eq!(chain.ok(&format!("{remove} {own}"))["not_registered"], 2);
     world.keyshares("again", 0, 4);
     chain.ok(&register("again", &own));
+}
+
+#[test]
+fn no_share_goes_to_a_checkpoint_s_key_that_the_contract_does_not_confirm() {
+    let world = Pruned::start();
+    let chain = &world.chain;
+    world.serving().write(&chain.place.path("true"));
+    let reader = Reader::new(File::open(chain.place.path("true")).unwrap()).unwrap();
+    let head = reader.head();
+    let rows = reader.collect::<Result<Vec<_>, _>>().unwrap();
+    let password = Password::new("correct horse battery").unwrap();
+    let keystore = ValidatorKeystore::encrypt(&secret(9), &password, Kdf::Pbkdf2, "", &mut rand::rng());
+    chain.place.write("keystore", &keystore.unwrap().to_json().unwrap(), 0o600);
+    chain.place.write("password", "correct horse battery", 0o600);
+    let source = |rows: &[Row]| {
+        let mut file = File::create(chain.place.path("given")).unwrap();
+        let digest = checkpoint::write(head, rows, &mut file).unwrap().digest;
+        format!("--checkpoint given --checkpoint-digest {digest}")
+    };
+    let committee = format!("--owner {OWNER} --operators 1,2,3,4");
+    let split =
+        format!("validator split {committee} --keystore keystore --password-file password --out made");
+    let init = format!(
+        "dkg init {committee} --withdrawal {OWNER} --fork-version 0x00000001 --operator-url 1=https://127.0.0.1:1"
+    );
+    let register = REGISTER.replace("keys ", "next ");
+
+    // A key that nobody has registered, and the key of operator 5.
+    let stranger = OperatorPrivateKey::generate().unwrap().public_key().clone();
+    for key in [stranger, OPERATORS[4].key.clone()] {
+        let mut operators = OPERATORS[..4].to_vec();
+        operators[2] = RegisteredOperator { id: OperatorId(3), text: key.to_base64(), key };
+        let mut rows = rows.clone();
+        let Row::Operator(row) = &mut rows[2] else { panic!("operators come first") };
+        row.public_text = operators[2].text.clone().into_bytes();
+        let item = Committee { owner: OWNER, operators: &operators }.split(&secret(2), 2, &mut rand::rng());
+        Keyshares::new(vec![item.unwrap()], 0).write(&chain.place.path("next")).unwrap();
+        for command in [&split, &init, &register] {
+            chain.refused(&format!("{command} {}", source(&rows)), "the checkpoint's key for operator 3");
+        }
+        std::fs::remove_file(chain.place.path("next")).unwrap();
+    }
+    assert!(!chain.place.path("made").exists());
+    chain.ok(&format!("{split} {}", source(&rows)));
 }
 
 #[test]
