@@ -13,7 +13,7 @@ use crate::lock_wait::when_free;
 
 pub(crate) const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`. Only if there is no copy or backup, and no other instance of \
  this operator is running, move `registry` and `history.lock` away: every share is then reactivated at the current epoch. A machine in a \
- standby group starts with an empty data directory instead";
+ standby group starts with a new data directory instead; keep the old one for its rewards and events";
 
 /// Reports on standard error if opening migrated the database `file` in `dir`. Commands do not print the
 /// store's log.
