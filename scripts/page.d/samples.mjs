@@ -211,7 +211,7 @@ function rewards(validators, losses, blocks = []) {
     const proposed = blocks.filter((one) => !one.missed_because && Math.floor(one.slot / EPOCH) === NEWEST - age).length;
     const ideal = validators * 9_400 + proposed * 46_000_000;
     const earned = ideal - Object.values(lost.lost_by_cause ?? {}).reduce((a, b) => a + b, 0);
-    return { sums: { known: validators, unknown: 0, gwei: { earned, ideal, lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...lost } }, unknown_because: null };
+    return { sums: { checked: validators, unknown: 0, gwei: { earned, ideal, lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...lost } }, unknown_because: null };
   };
   return { epoch, blocks, atOnce: validators > 1000 ? 20 : 256 };
 }

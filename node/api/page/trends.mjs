@@ -112,7 +112,7 @@ function partly(amounts, unknown) {
 export function rewardWords(asked, blocks) {
   const epochs = accountable(asked);
   const gwei = total(epochs);
-  if (!gwei || !epochs.some(({ sums }) => sums?.known || sums?.unchecked)) {
+  if (!gwei || !epochs.some(({ sums }) => sums?.checked || sums?.unchecked)) {
     const last = asked.findLast((one) => !one.is_pending);
     return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? last?.unknown_parts?.[0]?.why ?? ""), rows: [] };
   }

@@ -156,7 +156,7 @@ export interface Amounts {
 }
 
 export interface Sums {
-  known: number;
+  checked: number;
   unknown: number;
   unchecked?: number;
   gwei: Amounts | null;

@@ -140,10 +140,10 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> R
 pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     let Some((epoch, sums)) = newest else { return };
     gauge(registry, "rewards_epoch", "Latest epoch for which rewards were fetched", epoch.get());
-    let help = "Whether the rewards of all validators are known for the latest rewards epoch";
-    gauge(registry, "rewards_known", help, u64::from(sums.unknown == 0));
+    let is_known = u64::from(sums.state() == State::Known);
     let help = "Whether the rewards and payments of all validators are known for the latest rewards epoch, and agree with the balances";
-    gauge(registry, "rewards_checked", help, u64::from(sums.state() == State::Known));
+    gauge(registry, "rewards_known", help, is_known);
+    gauge(registry, "rewards_checked", help, is_known);
     let parts = |count: fn(Tally) -> u64| {
         by("part", Part::ALL.map(|part| (part.name(), count(sums.parts.get(part)))))
     };

@@ -9,7 +9,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 
 use journal::Wei;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use types::{Address, Root};
 
 use crate::entry::{Entry, EpochRecord, Estimates, Figure};
@@ -44,14 +44,23 @@ pub(crate) struct Cluster {
     pub blocks: Vec<BlockRewards>,
 }
 
-/// In a file, `known` counts only the validators that were checked, as 1.0.0-rc.1 writes and reads it.
+/// A file has [`Sums::checked`] under `known`, and [`Sums::known`] under this name, which older files lack.
+const WITH_PAYMENTS: &str = "known_with_payments";
+
 fn write_sums<S: Serializer>(sums: &Sums, file: S) -> Result<S::Ok, S::Error> {
-    Sums { known: sums.checked, ..sums.clone() }.serialize(file)
+    let stored = Sums { known: sums.checked, ..sums.clone() };
+    let mut stored = serde_json::to_value(stored).map_err(ser::Error::custom)?;
+    stored[WITH_PAYMENTS] = sums.known.into();
+    stored.serialize(file)
 }
 
 fn read_sums<'de, D: Deserializer<'de>>(file: D) -> Result<Sums, D::Error> {
-    let Sums { known, unchecked, unknown, parts, gwei, received_wei, .. } = Sums::deserialize(file)?;
-    Ok(Sums::of_tallies(Tally { known, unchecked, unknown }, parts, gwei, received_wei))
+    let stored = serde_json::Value::deserialize(file)?;
+    let with_payments = stored[WITH_PAYMENTS].as_u64();
+    let Sums { known, unchecked, unknown, parts, gwei, received_wei, .. } =
+        Sums::deserialize(stored).map_err(de::Error::custom)?;
+    let sums = Sums::of_tallies(Tally { known, unchecked, unknown }, parts, gwei, received_wei);
+    Ok(Sums { known: with_payments.unwrap_or(sums.known), ..sums })
 }
 
 /// Each cluster's validators, as (index, sums) pairs.
@@ -138,11 +147,14 @@ impl Cluster {
 
     /// Fills in states for a file that predates them.
     fn add_states(&mut self) {
-        let (unchecked, unknown) = (self.sums.known, self.sums.unknown);
+        let unchecked = self.sums.checked;
+        let unknown = self.sums.unknown;
         let paid = u64::try_from(self.proposers().len()).unwrap_or(u64::MAX).min(unchecked);
         let told = Tally { known: 0, unchecked, unknown };
         let payments = Tally { known: 0, unchecked: unchecked - paid, unknown: unknown.saturating_add(paid) };
-        (self.sums.checked, self.sums.unchecked) = (0, unchecked);
+        self.sums.known = 0;
+        self.sums.checked = 0;
+        self.sums.unchecked = unchecked;
         self.sums.parts = Parts::of([told, told, told, payments]);
         self.sums.received_wei = (payments.unchecked > 0).then_some(Wei(0));
         self.blocks.iter_mut().for_each(normalize_states);

@@ -12,7 +12,7 @@ use types::{Address, Epoch};
 use crate::books::Books;
 use crate::calendar::{Day, Times};
 use crate::file::{Cluster, Validators};
-use crate::sums::{ClusterRewards, DayRewards, EpochRewards, Joined, Rewards, Sums, ValidatorRewards};
+use crate::sums::{ClusterRewards, DayRewards, EpochRewards, Joined, Rewards, State, Sums, ValidatorRewards};
 
 /// Maximum epoch rows in one response.
 pub const MAX_EPOCHS: u64 = 256;
@@ -121,11 +121,13 @@ impl Books {
         let mut row = EpochRewards { epoch: epoch.get(), time: time.unwrap_or(0), ..EpochRewards::default() };
         let mut all = Rewards::default();
         match self.load(epoch, filter.needs_validators()) {
-            Ok((summary, validators, is_final)) => {
+            Ok((summary, validators, is_finalized)) => {
                 all = filter.select(summary.clusters, validators, self.times);
                 let reasons = summary.reasons.into_iter();
                 row.unknown_parts = reasons.filter(|one| all.total.parts.get(one.part).unknown > 0).collect();
-                (row.is_final, row.sums) = (is_final, Some(all.total.clone()));
+                row.is_finalized = is_finalized;
+                row.is_final = is_finalized && all.total.state() == State::Known;
+                row.sums = Some(all.total.clone());
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 let (why, is_pending) = self.why_missing(epoch);

@@ -92,18 +92,18 @@ pub struct Parts {
 /// The rewards of some validators in some epochs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sums {
-    /// Validators wholly included in `gwei`, each counted once per epoch: the sum of `checked` and
-    /// `unchecked`.
+    /// Validators whose rewards and payments are all included and checked, each counted once per epoch:
+    /// those of `checked` whose payments are known too.
     pub known: u64,
     /// Validators of which `gwei` lacks a part or all, because the beacon nodes' data was incomplete or
     /// contradictory.
     pub unknown: u64,
     /// The amounts; null if none is known. A part counts as 0 where `parts` says that it is unknown.
     pub gwei: Option<Amounts>,
-    /// Those of `known` that were checked against their balances.
+    /// Validators wholly included in `gwei`, and checked against their balances.
     #[serde(default)]
     pub checked: u64,
-    /// Those of `known` that were not checked against their balances.
+    /// Validators wholly included in `gwei`, but not checked against their balances.
     #[serde(default)]
     pub unchecked: u64,
     /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in
@@ -176,9 +176,12 @@ pub struct EpochRewards {
     pub epoch: u64,
     /// The epoch's start time, in Unix seconds.
     pub time: u64,
-    /// Whether the blocks that the rewards depend on are finalized; until then a reorg may change the
-    /// rewards.
+    /// Whether `sums` can be booked: the epoch is finalized, and every reward and payment is included and
+    /// checked.
     pub is_final: bool,
+    /// Whether the blocks that the rewards depend on are finalized; until then a reorg may change the
+    /// rewards. A missing payment may be added even later.
+    pub is_finalized: bool,
     /// The epoch's rewards; null if unknown.
     pub sums: Option<Sums>,
     /// Why the rewards are unknown.
@@ -217,7 +220,7 @@ pub struct DayRewards {
     pub last_epoch: u64,
     /// Epochs that are not in `sums`, because they have no record.
     pub unknown_epochs: u64,
-    /// Epochs in `sums` that were not final.
+    /// Epochs in `sums` that were not finalized.
     pub open_epochs: u64,
     /// The day's rewards; null if no epoch has a record.
     pub sums: Option<Sums>,
@@ -416,15 +419,17 @@ impl Sums {
         Tally { known: self.checked, unchecked: self.unchecked, unknown: self.unknown }
     }
 
-    /// Builds sums from validator counts.
+    /// Builds sums from validator counts. These do not tell whose payments are in doubt, so for several
+    /// validators or epochs `known` may be too low.
     pub(crate) fn of_tallies(
         Tally { known: checked, unchecked, unknown }: Tally,
         parts: Parts,
         gwei: Option<Amounts>,
         received_wei: Option<Wei>,
     ) -> Self {
+        let doubtful_payments = parts.payments.unchecked.saturating_add(parts.payments.unknown);
         Self {
-            known: checked.saturating_add(unchecked),
+            known: checked.saturating_sub(doubtful_payments),
             unknown,
             gwei,
             checked,
@@ -437,8 +442,7 @@ impl Sums {
     /// Whether there are validators, and none of them is wholly included.
     #[must_use]
     pub const fn has_only_unknown(&self) -> bool {
-        // A node of 1.0.0-rc.1 leaves the unchecked out of `known`.
-        self.unknown > 0 && self.known == 0 && self.unchecked == 0
+        self.unknown > 0 && self.checked == 0 && self.unchecked == 0
     }
 
     /// Wei received by the fee recipients; `None` if the sum is 0 and some payments are unknown.

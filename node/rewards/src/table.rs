@@ -153,11 +153,10 @@ fn is_part(row: &DayRewards, range: &Rewards) -> Option<bool> {
     Some(lacks_start || is_inside(row.time.saturating_add(row.epochs().saturating_mul(epoch_seconds))))
 }
 
-/// The state cell: just `final` if no rewards are missing. Scripts filter on that, so payments and checks
-/// have their own column.
+/// The state cell: just `final` only if all rewards and payments are there and checked.
 fn epoch_state(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return text(one.unknown_because.as_deref().unwrap_or(UNKNOWN)) };
-    state(one.is_final, (sums.unknown > 0).then_some(INCOMPLETE))
+    state(one.is_finalized, flaws(sums))
 }
 
 /// Returns `checked` if all rewards and payments are known and match the balances.
@@ -165,8 +164,7 @@ fn epoch_checks(one: &EpochRewards) -> Cell {
     let Some(sums) = &one.sums else { return Cell::Unknown };
     let flaws = Vec::from_iter(flaws(sums));
     if flaws.is_empty() {
-        // The first releases check nothing, and do not say so.
-        return if sums.parts.attestations.known == sums.known { text("checked") } else { Cell::Unknown };
+        return text("checked");
     }
     let reasons = one
         .unknown_parts

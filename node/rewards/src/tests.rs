@@ -238,7 +238,7 @@ impl World {
         self.node.on(PATH_FINALITY, data(all));
         review(&self.beacon, &self.books, &self.pace(), 8, &BTreeSet::new()).await.unwrap();
         let epoch = self.read(&Filter::default()).epochs.remove(0);
-        (epoch.sums.is_some(), epoch.is_final)
+        (epoch.sums.is_some(), epoch.is_finalized)
     }
 
     /// Adds a node that duties need less, and returns its world.
@@ -296,7 +296,7 @@ async fn a_missing_table_and_a_missing_validator() {
     world.votes(&[], &[[14, 26, 14, 0], [-15, -28, 0, 0]]);
     let all = world.rewards().await;
     assert_eq!(earned_and_ideal(&all), [Some((1_054, 1_054)), Some((-48, 1_069)), Some((0, 0))]);
-    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown), (2, 2, 1));
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown), (0, 2, 1));
 }
 
 #[tokio::test]

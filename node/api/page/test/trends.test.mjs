@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardFindings, rewardWords, stretches } from "../trends.mjs";
 
-const sums = (gwei, unknown = 0) => ({ known: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
+const sums = (gwei, unknown = 0) => ({ checked: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
 const epoch = (number, of, why = null) => ({ epoch: number, sums: of, unknown_because: why });
 const pending = (number) => ({ ...epoch(number, null, "no record"), is_pending: true });
 const SEVENTH = { from: 7, to: 7 };
@@ -64,12 +64,12 @@ test("what was earned and lost is told with its causes, and with what is not kno
 });
 
 test("what no balance confirms says so, and parts of unknown validators are no income", () => {
-  const unchecked = epoch(1, { ...sums({ earned: 100, ideal: 100 }), known: 0, unchecked: 1 });
+  const unchecked = epoch(1, { ...sums({ earned: 100, ideal: 100 }), checked: 0, unchecked: 1 });
   const told = rewardWords([unchecked], [{ missed_because: null, received_wei: "0", received_state: "unchecked" }]);
   assert.equal(told.summary, "100 % of the ideal in 1 epoch; 1 not checked against balances");
   assert.deepEqual(told.rows.at(-1), ["MEV and fees, on top", "0 ETH, 1 unchecked"]);
   assert.equal(rewardColumn(SEVENTH, [unchecked]).isPartial, true);
-  const lacking = { ...epoch(1, { ...sums({ earned: 0, ideal: 0 }, 1), known: 0 }), unknown_parts: [{ part: "attestations", why: "node 1 is contradicted" }] };
+  const lacking = { ...epoch(1, { ...sums({ earned: 0, ideal: 0 }, 1), checked: 0 }), unknown_parts: [{ part: "attestations", why: "node 1 is contradicted" }] };
   assert.deepEqual(rewardWords([lacking], []), { headline: "Not known", summary: "node 1 is contradicted", rows: [] });
 });
 

@@ -8,7 +8,7 @@ use api::{
     Validator, ViewError,
 };
 use journal::DutyRecord;
-use rewards::Books;
+use rewards::{Books, Tally};
 use serde_json::json;
 use tokio::runtime::Runtime;
 use types::{Address, Epoch, Root, Slot};
@@ -59,6 +59,7 @@ impl NodeView for Node {
             epochs: vec![EpochRewards {
                 epoch: epoch.get(),
                 is_final: true,
+                is_finalized: true,
                 sums: Some(sums()),
                 ..EpochRewards::default()
             }],
@@ -160,10 +161,14 @@ fn metrics_have_no_amounts_for_an_unknown_epoch() {
     assert_eq!(series(Sums::of_one(None)), format!("epoch 600, known 0, checked 0, {parts}"));
     let amounts = "earned_gwei -3, ideal_gwei 10, lost_gwei{cause=\"not_decided\"} 13, missed_payloads_gwei{cause=\"not_decided\"} 70, lost_by_operator_gwei{operator=\"4\"} 9";
     assert_eq!(series(sums()), format!("epoch 600, known 1, checked 1, received_gwei 0, {amounts}"));
-    let mut unchecked = Sums { checked: 0, unchecked: 1, ..sums() };
+    let mut unchecked = Sums { known: 0, checked: 0, unchecked: 1, ..sums() };
     (unchecked.parts.blocks.known, unchecked.parts.blocks.unchecked) = (0, 1);
-    let flaw = "known 1, checked 0, unchecked_validators{part=\"blocks\"} 1";
+    let flaw = "known 0, checked 0, unchecked_validators{part=\"blocks\"} 1";
     assert_eq!(series(unchecked), format!("epoch 600, {flaw}, received_gwei 0, {amounts}"));
+    let mut unpaid = Sums { known: 0, ..sums() };
+    unpaid.parts.payments = Tally { known: 0, unchecked: 0, unknown: 1 };
+    let flaw = "known 0, checked 0, unknown_validators{part=\"payments\"} 1";
+    assert_eq!(series(unpaid), format!("epoch 600, {flaw}, {amounts}"));
 }
 
 /// A stopped node that earned 7 gwei in each of the last epoch of 2025 and the first of 2026 on mainnet.

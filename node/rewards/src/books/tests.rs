@@ -114,7 +114,7 @@ fn an_unknown_part_is_no_number_and_spoils_no_other() {
         [books.read(Epoch(0), &each), ask(&books, 0, Range { by_day: true, ..Range::default() }, &each).0]
     {
         assert_eq!((all.total.checked, all.total.unchecked, all.total.unknown, earned(&all)), (1, 1, 1, 23));
-        assert_eq!((all.total.known, all.validators[2].sums.known), (2, 1));
+        assert_eq!((all.total.known, all.validators[2].sums.known), (1, 0));
         let rows = cells(&RewardTable::by_validator(&all));
         let names = "earned_eth attestations_eth sync_committee_eth unknown_validators unchecked_validators";
         assert_eq!(of(&rows[1], names), ["unknown", "0.000000007", "unknown", "1", "0"]);
@@ -129,12 +129,45 @@ fn an_unknown_part_is_no_number_and_spoils_no_other() {
         cells(&RewardTable::by_epoch(&all))[0][column].clone()
     };
     let incomplete = "final, but the beacon node's data is incomplete for some validators";
-    assert_eq!([1, 2, 3].map(|index| cell(index, "state")), ["final", incomplete, "final"]);
+    let unchecked = "final, but unchecked against balances";
+    assert_eq!([1, 2, 3].map(|index| cell(index, "state")), ["final", incomplete, unchecked]);
     assert_eq!([1, 3].map(|index| cell(index, "checks")), ["checked", "unchecked against balances"]);
     assert!(cell(2, "checks").ends_with("some validators. sync_committee: node 1 is contradicted"));
-    let file = fs::read_to_string(books.path(Epoch(0), true)).unwrap();
-    let unchecked = r#""sums":{"known":0,"unknown":0,"gwei":{"earned":11,"#;
-    assert!(file.contains(unchecked), "the previous release reads it: {file}");
+}
+
+#[test]
+fn a_missing_or_unchecked_payment_is_neither_known_nor_final() {
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
+    let paid = |index, received| Entry { received, ..entry(index, Figure::Known(5)) };
+    let unread =
+        Entry { received: Figure::Unknown("down".into()), ..entry(4, Figure::Unknown("down".into())) };
+    let entries = vec![
+        paid(1, Figure::Known(9)),
+        paid(2, Figure::Unknown("down".into())),
+        paid(3, Figure::Unchecked(9)),
+        unread,
+    ];
+    books.write(Epoch(0), &EpochRecord { entries, ..EpochRecord::default() }).unwrap();
+    let only = |index| books.read(Epoch(0), &Filter { indices: vec![index], ..Filter::default() });
+    assert!(!only(1).epochs[0].is_final);
+    books.make_final(Epoch(0)).unwrap();
+    for (index, known, state) in [
+        (1, 1, "final"),
+        (2, 0, "final, but some payments are unknown"),
+        (3, 0, "final, but unchecked against balances"),
+    ] {
+        let all = only(index);
+        assert_eq!(cells(&RewardTable::by_epoch(&all))[0]["state"], state);
+        assert_eq!((all.total.known, all.total.checked), (known, 1));
+        assert_eq!((all.epochs[0].is_final, all.epochs[0].is_finalized), (known == 1, true));
+    }
+    let by_day = Range { by_day: true, ..Range::default() };
+    for filter in [Filter::default(), Filter { each_validator: true, ..Filter::default() }] {
+        for all in [books.read(Epoch(0), &filter), ask(&books, 0, by_day, &filter).0] {
+            assert_eq!((all.total.known, all.clusters[0].sums.known, all.total.checked), (1, 1, 3));
+        }
+    }
 }
 
 #[test]
@@ -151,7 +184,7 @@ fn a_released_file_is_unchecked_and_its_estimates_leave_the_columns_of_facts() {
 
     let books = started(&dir);
     let all = books.read(Epoch(4), &Filter::default());
-    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (2, 2, 1, 90));
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (0, 2, 1, 90));
     let whole = cells(&RewardTable::by_epoch(&all));
     assert_eq!(of(&whole[0], "received_eth unknown_payments"), ["unknown", "2"], "the others' 0 is no sum");
     assert_eq!(books.read(Epoch(4), &Filter { each_validator: true, ..Filter::default() }).total, all.total);

@@ -4,7 +4,7 @@
  * @typedef {{ earned: number, attestations: number, sync_committee: number, blocks: number, ideal: number, lost_by_cause: Record<string, number>, lost_by_operator: Record<string, number> }} Amounts
  * @typedef {{ gwei: Amounts | null, unknown: number, unchecked: number }} Sums
  * @typedef {{ slot: number, missed_because: string | null, fee_recipient: string | null }} Block
- * @typedef {{ total: Sums, epochs: { is_final: boolean, unknown_because: string | null, unknown_parts: { part: string, why: string }[] }[], validators: { index: number, sums: Sums }[], blocks: Block[] }} Rewards
+ * @typedef {{ total: Sums, epochs: { is_finalized: boolean, unknown_because: string | null, unknown_parts: { part: string, why: string }[] }[], validators: { index: number, sums: Sums }[], blocks: Block[] }} Rewards
  */
 
 /** @param {Record<string, number>} amounts */

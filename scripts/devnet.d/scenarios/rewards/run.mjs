@@ -106,7 +106,7 @@ async function claimAccounts(net, node, balances) {
   report.check(`${name} charges the dead operators, and no other`, Object.keys(operators).join() === "3,4", JSON.stringify(operators));
   const missed = blocks.filter((one) => one.missed_because !== null);
   report.check(`${name} names missed blocks`, missed.length > 0, `${missed.length} of ${blocks.length}${examples(missed, (one) => `[${one.slot}: ${one.missed_because}]`)}`);
-  report.check(`${name} has the older epochs as final, and not the newest`, epochs[0].is_final && epochs.at(-1)?.is_final === false, `${epochs.filter((one) => one.is_final).length} of ${epochs.length}`);
+  report.check(`${name} has the older epochs as finalized, and not the newest`, epochs[0].is_finalized && epochs.at(-1)?.is_finalized === false, `${epochs.filter((one) => one.is_finalized).length} of ${epochs.length}`);
   const paid = blocks.filter((one) => one.missed_because === null);
   if (node !== OBSERVER) report.check(`${name} knows the fee recipient of each block`, paid.length > 0 && paid.every((one) => one.fee_recipient), `${paid.filter((one) => one.fee_recipient).length} of ${paid.length}`);
 }

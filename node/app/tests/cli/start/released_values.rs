@@ -39,17 +39,20 @@ fn find<'a>(all: &'a Value, like: &Value, keys: &[&str]) -> &'a Value {
 fn rewards_keep_their_values(place: &Place) -> usize {
     let files: Vec<_> = fs::read_dir(place.path(DATA).join("rewards")).into_iter().flatten().collect();
     for file in files.iter().map(|file| file.as_ref().unwrap().path()) {
-        let (epoch, is_final) = (file.file_stem().unwrap().to_str().unwrap(), file.extension().is_none());
+        let epoch = file.file_stem().unwrap().to_str().unwrap();
+        let is_finalized = file.extension().is_none();
         let stored: Value =
             serde_json::from_str(fs::read_to_string(&file).unwrap().lines().next().unwrap()).unwrap();
         let call = ["rewards", "--data-dir", DATA, "--from-epoch", epoch, "--to-epoch", epoch];
         let (answer, clusters) = (place.json(&call), stored["clusters"].as_array().unwrap());
         for cluster in clusters {
-            assert_has(
-                &find(&answer["clusters"], cluster, &["owner", "operators"])["sums"],
-                &cluster["sums"],
-                epoch,
-            );
+            let sums = &find(&answer["clusters"], cluster, &["owner", "operators"])["sums"];
+            let mut stored = cluster["sums"].clone();
+            // A file's `known` counts the checked validators, or all if the release checked none.
+            let counted = stored.as_object_mut().unwrap().remove("known").unwrap();
+            let name = if stored["parts"].is_null() { "unchecked" } else { "checked" };
+            assert_eq!(sums[name], counted, "{epoch}");
+            assert_has(sums, &stored, epoch);
             for block in cluster["blocks"].as_array().unwrap() {
                 let mut block = block.clone();
                 // It is stored as 0, and computed for an answer.
@@ -57,21 +60,21 @@ fn rewards_keep_their_values(place: &Place) -> usize {
                 assert_has(find(&answer["blocks"], &block, &["slot"]), &block, epoch);
             }
         }
-        assert_eq!(answer["epochs"][0]["is_final"], is_final, "{epoch}");
+        assert_eq!(answer["epochs"][0]["is_finalized"], is_finalized, "{epoch}");
         assert_eq!(place.json(&[&call[..], &["--by", "validator"]].concat())["total"], answer["total"]);
 
         let sum = |field: &str| {
             clusters.iter().map(|one| one["sums"].pointer(field).unwrap().as_i64().unwrap()).sum()
         };
         let amounts = ["earned", "ideal"].map(|name| rewards::ether(sum(&format!("/gwei/{name}"))));
-        let state = if is_final { "\"final\"" } else { "\"not final yet\"" };
         let csv = place.run(&[&call[..], &["--csv"]].concat()).stdout;
         let cells: Vec<_> = csv.lines().nth(1).unwrap().split(',').collect();
-        assert_eq!(
-            [cells[2], cells[3], cells[10], cells[11]],
-            [&amounts[0], &amounts[1], "0", state],
-            "{epoch}"
-        );
+        assert_eq!([cells[2], cells[3], cells[10]], [&amounts[0], &amounts[1], "0"], "{epoch}");
+        let state = if is_finalized { "\"final" } else { "\"not final yet" };
+        assert!(cells[11].starts_with(state), "{epoch}: {csv}");
+        let is_checked = csv.trim_end().ends_with("\"checked\"");
+        assert_eq!(cells[11] == "\"final\"", is_finalized && is_checked, "{epoch}: {csv}");
+        assert_eq!(answer["epochs"][0]["is_final"], is_finalized && is_checked, "{epoch}");
     }
     files.len()
 }
