@@ -184,7 +184,7 @@ impl World {
         self.dir.path().join(name)
     }
 
-    /// Runs `capstan dkg ...` with the common arguments, trusting the file of operators; returns its directory.
+    /// Runs `capstan dkg ...` with the common arguments and the waiver; returns its directory.
     async fn run(&self, words: &str, owner: Address, out: &str) -> anyhow::Result<Option<PathBuf>> {
         let waiver = if words.starts_with("resign") { "" } else { "--trust-operators-file" };
         self.run_without_waiver(&format!("{words} {waiver}"), owner, out).await
