@@ -1,7 +1,7 @@
 //! Splits keystores among operators, registers the validators with a runway of a year, and checks them.
 //!
 //! ```text
-//! register EXECUTION_URL NETWORK ACCOUNT_KEY_FILE 1,2,3,4 PASSWORD_FILE KEYSTORE...
+//! register EXECUTION_URL BEACON_URL NETWORK ACCOUNT_KEY_FILE 1,2,3,4 PASSWORD_FILE KEYSTORE...
 //! ```
 
 use std::io::Write;
@@ -21,9 +21,10 @@ async fn main() -> Result<(), Failure> {
 }
 
 pub(crate) async fn run(arguments: Vec<String>) -> Result<Report, Failure> {
-    let [url, network, account, operators, password, keystores @ ..] = arguments.as_slice() else {
+    let [url, beacon_url, network, account, operators, password, keystores @ ..] = arguments.as_slice()
+    else {
         return Err(
-            "usage: register EXECUTION_URL NETWORK ACCOUNT_KEY_FILE 1,2,3,4 PASSWORD_FILE KEYSTORE...".into(),
+            "usage: register EXECUTION_URL BEACON_URL NETWORK ACCOUNT_KEY_FILE 1,2,3,4 PASSWORD_FILE KEYSTORE...".into(),
         );
     };
     let account = staking::read_account_key(Path::new(account))?;
@@ -33,8 +34,9 @@ pub(crate) async fn run(arguments: Vec<String>) -> Result<Report, Failure> {
         keystores.iter().map(|path| ValidatorKey::Keystore(path.into(), Arc::clone(&password))).collect();
 
     let staking = Staking::connect(url, &staking::network(network)?).await?;
+    let staking = staking.with_beacon_node(beacon_url).await?;
     let shares = staking.split(&Split::new(account.address(), operators), keys).await?.keyshares;
     staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(account))).await?;
-    // Before you deposit, set `Check::operator_apis`: without the operators' nodes, some checks stay unknown.
+    // Before you deposit, set `Check::deposits` and `Check::operator_apis`, or some checks stay unknown.
     Ok(staking.check(&Selected::all(&shares), &Check::default()).await?)
 }

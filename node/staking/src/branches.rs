@@ -26,6 +26,8 @@ const COUNTED_BLOCKS: u64 = 128;
 pub(crate) const SPLIT_RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a second \
      signer would get the validators slashed";
 
+pub(crate) const UNKNOWN_END: &str = "it is not known whether the validators attested until their removal";
+
 /// The recent removals of some validators.
 #[derive(Debug, Clone)]
 pub(crate) struct Removals {
@@ -92,10 +94,6 @@ impl Registry {
         let owners: BTreeMap<_, _> =
             claims.iter().filter_map(|(key, _, claim)| Some((*key, claim.released_before_by?))).collect();
         let (earlier, is_certain) = Box::pin(self.removals_before(&owners, since)).await?;
-        if !is_certain {
-            self.out.warn("the validators were removed before the checkpoint, and the execution client has pruned that event or \
-                 cannot show it, so it is not known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped");
-        }
         let mut removed = BTreeMap::<_, Vec<_>>::new();
         for (key, block, claim) in claims {
             removed
@@ -122,10 +120,6 @@ impl Registry {
                 }
                 Ok(Some(_)) | Err(_) => is_unknown = true,
             }
-        }
-        if is_unknown {
-            self.out.warn("the beacon node cannot tell whether the validators attested until their removal. If they did not, make sure that \
-                 their old operators follow this chain or are stopped");
         }
         Ok(last.map(|epoch| Removals { epoch, silent_before, is_unknown: is_unknown || !is_certain }))
     }
@@ -155,10 +149,7 @@ impl Registry {
                 return Ok(Some(why));
             }
         }
-        let untold = || {
-            (is_active && removals.is_unknown)
-                .then(|| "it is not known whether the validators attested until their removal".to_owned())
-        };
+        let untold = || (is_active && removals.is_unknown).then(|| UNKNOWN_END.to_owned());
         Ok(self.justification_stall(beacon).await?.or_else(untold))
     }
 }

@@ -37,7 +37,8 @@ pub struct Check {
     pub deposits: Option<DepositData>,
     /// Count the owner's nonces from the execution client's logs without checking them against the blocks.
     pub trust_logs: bool,
-    /// The withdrawal address that validators must have on the beacon chain. Used only without `deposits`.
+    /// The withdrawal address that validators must have on the beacon chain. Used only without `deposits`;
+    /// with neither, the check `withdrawal` is unknown.
     pub withdrawal: Option<Address>,
     /// Whether the withdrawal credentials must be compounding (0x02) or must not (0x01).
     pub compounding: Option<bool>,
@@ -92,12 +93,9 @@ impl Staking {
         for cluster in &clusters {
             funding::check(registry, cluster, &views, deposits.as_ref(), check.days, &mut validators).await?;
         }
-        match (deposits, check.withdrawal) {
-            (Some(deposits), _) => deposits.check(check, &views, &mut validators),
-            (None, Some(withdrawal)) => {
-                deposits::check_withdrawal(withdrawal, check, &views, &mut validators);
-            }
-            (None, None) => {}
+        match deposits {
+            Some(deposits) => deposits.check(check, &views, &mut validators),
+            None => deposits::check_withdrawal(check, &views, &mut validators),
         }
         validators.iter_mut().for_each(|one| one.waive(&check.waived));
         Ok(Report::of(validators))

@@ -6,6 +6,7 @@ use common::words::{by_count, plural};
 use keyshares::nonce;
 use types::PublicKeyBytes;
 
+use crate::Risk;
 use crate::chain::beacon::BeaconFailure;
 use crate::chain::{ChainError, Money};
 
@@ -22,6 +23,11 @@ pub enum Error {
     File(#[from] FileError),
     #[error(transparent)]
     Beacon(#[from] BeaconFailure),
+    #[error("no beacon node was given")]
+    NoBeacon,
+    /// A check could not be made, and was not waived.
+    #[error("{}", .risk.unchecked(.why))]
+    Unchecked { risk: Risk, why: String },
     /// An argument cannot be used.
     #[error("{0}")]
     Argument(String),

@@ -28,10 +28,17 @@ pub struct Leaving {
     pub work: Work,
     /// Their expected operators.
     pub operators: Option<Vec<OperatorId>>,
-    /// Remove them even if the beacon node shows that they have not exited.
+    /// Remove them without checking that they have exited.
     pub allow_live: bool,
     /// Request the exit without checking that nodes accept these registrations.
     pub allow_ignored: bool,
+}
+
+impl Leaving {
+    /// With all checks on.
+    const fn checked(work: Work) -> Self {
+        Self { work, operators: None, allow_live: false, allow_ignored: false }
+    }
 }
 
 /// An unsent exit or removal, with its history.
@@ -76,29 +83,27 @@ impl Staking {
     /// The account has not registered one of them, or nodes ignore that registration; the contract would
     /// refuse; a transaction does not get into a block.
     pub async fn exit(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
-        self.leave(Work::Exit, validators, None, signing).await
+        self.leave_as(Leaving::checked(Work::Exit), validators, signing).await
     }
 
     /// Removes validators from their operators, who stop signing for them. May be called again after a
     /// failure.
     ///
     /// # Errors
-    /// As [`Self::exit`]; with a beacon node, [`Error::Live`] for one that has not exited.
+    /// As [`Self::exit`]; [`Error::Live`] for one that has not exited, and [`Error::Unchecked`] if no beacon
+    /// node can tell.
     pub async fn remove(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
-        self.leave(Work::Remove, validators, None, signing).await
+        self.leave_as(Leaving::checked(Work::Remove), validators, signing).await
     }
 
-    /// Exits or removes validators; `operators` is optional.
-    #[doc(hidden)]
-    pub async fn leave(
-        &self,
-        work: Work,
-        named: &[Selected],
-        operators: Option<Vec<OperatorId>>,
-        signing: Signing,
-    ) -> Result<ValidatorsLeft> {
-        self.leave_as(Leaving { work, operators, allow_live: false, allow_ignored: false }, named, signing)
-            .await
+    /// Removes validators without checking that they have exited. Those that have not are offline and
+    /// penalised from then on.
+    ///
+    /// # Errors
+    /// As [`Self::exit`].
+    pub async fn remove_live(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
+        let leaving = Leaving { allow_live: true, ..Leaving::checked(Work::Remove) };
+        self.leave_as(leaving, validators, signing).await
     }
 
     /// Exits or removes them.
@@ -157,9 +162,7 @@ impl Staking {
             if allow_live {
                 Box::pin(check_removal_is_seen(registry, moving, &keys, &clusters, &history)).await?;
             }
-            if moving.is_none() {
-                registry.must_have_exited(&caller, &keys, allow_live).await?;
-            }
+            registry.must_have_exited(&keys, allow_live).await?;
         }
         let size = usize::try_from(registry.gas_for_validators().await? / GAS_PER_VALIDATOR)
             .unwrap_or(usize::MAX)
@@ -210,7 +213,7 @@ async fn history_for_exit(registry: &Registry, caller: &Caller<'_>, named: &[Sel
             || "`capstan validator ready` tells why".to_owned(),
             |holder| format!("{holder} had registered it first"),
         );
-        caller.refuse(Error::Ignored { validator, why })?;
+        return Err(Error::Ignored { validator, why });
     }
     Ok(history)
 }

@@ -6,11 +6,15 @@
 //! to [`tracing`], or to your own [`Reporter`]. It needs a tokio runtime. `examples/register.rs` is a
 //! complete program.
 //!
+//! What can slash, strand or liquidate validators is checked before any call is sent or returned. A check
+//! that cannot be made fails with [`Error::Unchecked`], so give a beacon node.
+//!
 //! ```no_run
 //! use staking::{Check, Funding, Register, Selected, Signing, Split, Staking, ValidatorKey, Wallet};
 //!
 //! # async fn go(owner: staking::Signer, key: staking::SecretKey) -> Result<(), Box<dyn std::error::Error>> {
 //! let staking = Staking::connect("http://127.0.0.1:8545", &staking::network("hoodi")?).await?;
+//! let staking = staking.with_beacon_node("http://127.0.0.1:5052").await?;
 //! let split = Split::new(owner.address(), [1, 2, 3, 4].map(staking::OperatorId));
 //! let shares = staking.split(&split, vec![ValidatorKey::Secret(key)]).await?.keyshares;
 //! staking.register(&shares, Register::new(Funding::Days(365)), Signing::new(Wallet::Key(owner))).await?;
@@ -31,6 +35,7 @@ mod live;
 mod moving;
 mod register;
 mod requests;
+mod risk;
 mod signing;
 mod split;
 mod status;
@@ -46,7 +51,7 @@ pub use chain::bulk::{Batch, BatchOutcome, Bulk};
 pub use chain::nodes::Answer;
 pub use chain::selection::Selected;
 pub use chain::signer_key::read as read_account_key;
-pub use chain::{Amount, Asset, ChainError, Money, Outcome, ShownCall};
+pub use chain::{Amount, Asset, ChainError, Money, Outcome, Runway, ShownCall};
 pub use check::{Candidate, Check, DepositData, Finding, Report};
 pub use common::Reporter;
 pub use common::networks::by_name_or_file as network;
@@ -61,6 +66,7 @@ pub use leave::ValidatorsLeft;
 pub use moving::{Move, MoveCost, Moved, Proposal, SyncMember};
 pub use register::{Funding, Register, ValidatorsRegistered};
 pub use requests::*;
+pub use risk::Risk;
 pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
 pub use status::{ExitRequest, ValidatorStatus};
@@ -100,8 +106,8 @@ impl Staking {
         self.registry.with_checkpoint(sources).into()
     }
 
-    /// Adds a beacon node. Costs then follow the validators' effective balance, and live validators are
-    /// neither registered nor removed.
+    /// Adds a beacon node, which tells the validators' effective balance and whether they are live. Without
+    /// one, validators are neither registered nor removed unless those checks are waived.
     ///
     /// # Errors
     /// [`Error::Beacon`]

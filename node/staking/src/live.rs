@@ -4,14 +4,11 @@ use common::words::{by_count, plural};
 use types::PublicKeyBytes;
 
 use crate::branches::SPLIT_RISK;
-use crate::chain::beacon::{Beacon, Liveness};
+use crate::chain::Registry;
+use crate::chain::beacon::{Beacon, BeaconFailure, Liveness};
 use crate::chain::history::History;
-use crate::chain::{Caller, Registry};
-use crate::{Error, Result};
+use crate::{Error, Result, Risk};
 
-/// The warning for splitting or registering unchecked keys.
-pub(crate) const STOP_OLD_CLIENT: &str = "operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
-     validators will be slashed: for running validators, use `capstan validator move`";
 /// Minimum share of other validators, per mille, that a beacon node must see live for silence to count.
 pub(crate) const LEAST_SEEN: usize = 667;
 
@@ -53,10 +50,10 @@ impl Registry {
             live.extend(older.live);
         }
         if seen < LEAST_SEEN {
-            return Err(Error::Live(format!(
-                "liveness check inconclusive: the beacon node saw only {} % of other validators attest; wait, or use another --beacon-url",
+            return Err(Error::Beacon(BeaconFailure(format!(
+                "liveness check inconclusive, as it saw only {} % of other validators attest",
                 seen / 10
-            )));
+            ))));
         }
         live.extend(current.live);
         live.sort_unstable();
@@ -64,62 +61,50 @@ impl Registry {
         Ok(Some(Liveness { active, live, seen }))
     }
 
-    /// Fails if validators are live. Warns of unverifiable risks; without a beacon node, pauses at a
-    /// terminal.
-    pub(crate) async fn must_be_silent(
+    /// Checks before operators start to sign for validators that nothing else does. `remedy` says what to
+    /// do about live ones.
+    ///
+    /// # Errors
+    /// Unless `is_waived`: [`Error::Live`], or [`Error::Unchecked`].
+    pub async fn must_be_silent(
         &self,
-        caller: &Caller<'_>,
         history: &History,
         keys: &[PublicKeyBytes],
-        is_allowed: bool,
+        remedy: &str,
+        is_waived: bool,
     ) -> Result<()> {
-        if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
-            // A stalled beacon node misses newly activated validators, and sees none live.
-            self.await_requests(beacon).await?;
-            let lately = self.checked_liveness(beacon, keys).await?;
-            if let Some(why) = lately.as_ref().and_then(|lately| describe_live(&lately.live)) {
-                return Err(Error::Live(format!(
-                    "{why}, and a second signer would get them slashed: use `capstan validator move`, which waits until they \
-                     stop attesting, or pass --allow-live"
-                )));
-            }
-            if let Some(why) =
-                Box::pin(self.doubt_after_removal(beacon, history, keys, lately.is_some())).await?
-            {
-                return Err(Error::Live(format!(
-                    "{why}; {SPLIT_RISK}: make sure that they follow this chain or are stopped, then pass --allow-live"
-                )));
-            }
-            if beacon.not_yet_active(keys, beacon.epoch(&self.rules)).await?.is_empty() {
-                return Ok(());
-            }
-        } else if keys.iter().any(|key| history.claim(key).released.is_some()) {
-            self.out.warn(format_args!(
-                "some of these validators were with operators before. In a chain split {SPLIT_RISK}: `capstan validator move` checks that"
-            ));
-        }
-        self.out.warn(STOP_OLD_CLIENT);
-        if !is_allowed && self.beacon().is_none() {
-            caller.pause().await;
-        }
-        Ok(())
+        let check = Box::pin(self.check_silence(history, keys, remedy));
+        Risk::SecondSigner.rule_out(is_waived || keys.is_empty(), check).await
     }
 
-    /// Fails if still staked. With no beacon node, warns and may pause.
-    pub(crate) async fn must_have_exited(
-        &self,
-        caller: &Caller<'_>,
-        keys: &[PublicKeyBytes],
-        is_allowed: bool,
-    ) -> Result<()> {
-        let Some(beacon) = self.beacon().filter(|_| !is_allowed) else {
-            self.out.warn("a removed validator that has not exited is offline and penalised, and its operators can no longer exit it. \
-                 In a chain split they may not see the removal and keep signing: start its key elsewhere only through `capstan validator move`");
-            if !is_allowed {
-                caller.pause().await;
-            }
-            return Ok(());
-        };
+    async fn check_silence(&self, history: &History, keys: &[PublicKeyBytes], remedy: &str) -> Result<()> {
+        let beacon = self.usable_beacon()?;
+        // A stalled beacon node misses newly activated validators, and sees none live.
+        self.await_requests(beacon).await?;
+        let lately = self.checked_liveness(beacon, keys).await?;
+        if let Some(why) = lately.as_ref().and_then(|lately| describe_live(&lately.live)) {
+            return Err(Error::Live(format!(
+                "{why}, and a second signer would get them slashed: {remedy}, or pass --allow-live"
+            )));
+        }
+        let doubt = Box::pin(self.doubt_after_removal(beacon, history, keys, lately.is_some())).await?;
+        doubt.map_or(Ok(()), |why| {
+            Err(Error::Live(format!(
+                "{why}; {SPLIT_RISK}: make sure that they follow this chain or are stopped, then pass --allow-live"
+            )))
+        })
+    }
+
+    /// Checks before operators stop signing for validators that these have no more duties.
+    ///
+    /// # Errors
+    /// Unless `is_waived`: [`Error::Live`], or [`Error::Unchecked`].
+    pub async fn must_have_exited(&self, keys: &[PublicKeyBytes], is_waived: bool) -> Result<()> {
+        Risk::NoSigner.rule_out(is_waived || keys.is_empty(), Box::pin(self.check_exits(keys))).await
+    }
+
+    async fn check_exits(&self, keys: &[PublicKeyBytes]) -> Result<()> {
+        let beacon = self.usable_beacon()?;
         // A validator unknown to the beacon node counts as unstaked.
         self.await_requests(beacon).await?;
         let staked = still_staked(beacon, keys).await?;

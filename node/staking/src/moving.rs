@@ -249,7 +249,7 @@ impl<'a> Mover<'a> {
                 "block rewards of these validators will go to {}",
                 history.fee_recipient()
             ));
-            if let Some(why) = Wait::new(self, left, &held, false).run().await? {
+            if let Some(why) = Wait::new(self, left, &held, &moved, false).run().await? {
                 return Ok(moved.unfinished(why));
             }
         }
@@ -292,7 +292,8 @@ impl<'a> Mover<'a> {
             return Ok(moved.awaiting_removal());
         }
         let held = Holders::from([(self.owner, self.keys.clone())]);
-        Ok(Moved { next: Wait::new(self, &self.keys, &held, true).run().await?, ..moved })
+        let next = Wait::new(self, &self.keys, &held, &moved, true).run().await?;
+        Ok(Moved { next, ..moved })
     }
 
     /// What is left of a move to SSV; `gas` is to register.
@@ -399,7 +400,7 @@ impl<'a> Mover<'a> {
                 Ok(registered) => return Ok(registered),
                 Err(error) => error,
             };
-            let may_pass = matches!(error, Error::Beacon(_) | Error::Stopped { .. })
+            let may_pass = matches!(error, Error::Unchecked { .. } | Error::Stopped { .. })
                 || matches!(&error, Error::Chain(error) if !error.needs_decision());
             if !may_pass || attempts.next().is_none() {
                 self.registry.out.warn(

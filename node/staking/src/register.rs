@@ -15,11 +15,14 @@ use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
-use crate::chain::{Action, Added, Amount, Caller, ChainError, Funds, Money, Proof, Quote, Registry};
-use crate::{Error, Result, Signing, Staking};
+use crate::chain::{
+    Action, Added, Amount, Caller, ChainError, Funds, Money, Outlook, Proof, Quote, Registry, Runway,
+};
+use crate::{Error, Result, Risk, Signing, Staking};
 
 /// A cluster's balance must last this many blocks, while the registration waits to be mined.
 const RESERVE_BLOCKS: u64 = 32;
+const IF_LIVE: &str = "use `capstan validator move`, which waits until they stop attesting";
 
 /// What to pay into each cluster.
 #[derive(Debug, Clone, Copy, Default)]
@@ -56,9 +59,12 @@ pub struct Register {
     pub trust_logs: bool,
     /// Also write Safe files that cannot check that the previous file was executed.
     pub trust_order: bool,
-    /// Register validators even if the beacon node sees them live, or cannot show that their former operators
-    /// have stopped. If anything else still signs for them, they get slashed.
+    /// Register validators without checking that they are silent, and that their former operators have
+    /// stopped. If anything else still signs for them, they get slashed.
     pub allow_live: bool,
+    /// Register validators even if their cluster is left with a runway of less than 30 days, or an unknown
+    /// one.
+    pub allow_short_runway: bool,
     /// Register validators even if another owner has them. Nodes ignore such a registration, and it is paid
     /// for all the same.
     pub ignore_other_owner: bool,
@@ -67,7 +73,14 @@ pub struct Register {
 impl Register {
     /// All checks on.
     pub const fn new(funding: Funding) -> Self {
-        Self { funding, trust_logs: false, trust_order: false, allow_live: false, ignore_other_owner: false }
+        Self {
+            funding,
+            trust_logs: false,
+            trust_order: false,
+            allow_live: false,
+            allow_short_runway: false,
+            ignore_other_owner: false,
+        }
     }
 
     pub(crate) const fn proof(self) -> Proof {
@@ -83,6 +96,8 @@ pub struct ValidatorsRegistered {
     pub owner: Address,
     /// Validators of the file that had been registered before.
     pub already_registered: usize,
+    /// The runway of each cluster that gets validators, once all are registered.
+    pub runways: Vec<Runway>,
     /// The others' transactions.
     #[serde(flatten)]
     pub bulk: Bulk,
@@ -103,7 +118,8 @@ impl Staking {
     ///
     /// # Errors
     /// The shares are invalid, or are for another owner or nonce; another owner has a validator, or the
-    /// beacon node sees one live; the contract would revert; a transaction is not mined.
+    /// beacon node sees one live; a runway would be short; one of these checks cannot be made; the contract
+    /// would revert; a transaction is not mined.
     pub async fn register(
         &self,
         keyshares: &Keyshares,
@@ -127,17 +143,21 @@ impl Staking {
         caller.must_be(owner)?;
         let keys: Vec<_> = all.iter().map(|item| item.data.public_key).collect();
         let history =
-            registry.read_current(&caller, History::about(registry, owner, &keys, how.proof())).await?;
+            registry.read_for_nonce(&caller, History::about(registry, owner, &keys, how.proof())).await?;
         if !how.ignore_other_owner {
             check_holders(&keys, &history)?;
         }
         check_registered(all, &history)?;
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
-        let Plan { parts, batches, deposits } =
+        let Plan { parts, batches, deposits, outlooks } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
         if !items.is_empty() && !is_silent {
-            registry.must_be_silent(&caller, &history, &keys[done.len()..], how.allow_live).await?;
+            registry.must_be_silent(&history, &keys[done.len()..], IF_LIVE, how.allow_live).await?;
+            // Unless it was waived, that check has shown the beacon node to be at the head.
+            let is_settled = how.allow_short_runway || !how.allow_live;
+            Risk::ShortRunway.rule_out(is_settled, registry.await_beacon()).await?;
         }
+        let runways = check_runways(registry, outlooks, how).await?;
         caller.must_afford(&deposits).await?;
         let mut count = Work::Register.count_in_one_run(&caller, &batches);
         if !caller.sends() {
@@ -162,7 +182,7 @@ impl Staking {
             }
         };
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;
-        Ok(ValidatorsRegistered { owner, already_registered: done.len(), bulk })
+        Ok(ValidatorsRegistered { owner, already_registered: done.len(), runways, bulk })
     }
 }
 
@@ -172,6 +192,23 @@ pub(crate) struct Plan<'a> {
     pub batches: Vec<Batch>,
     /// Paid per batch.
     pub deposits: Vec<U256>,
+    pub outlooks: Outlooks,
+}
+
+/// Each cluster's funds after the registration, by its operators.
+type Outlooks = BTreeMap<Vec<OperatorId>, Outlook>;
+
+/// Checks the runway that each cluster is left with.
+pub(crate) async fn check_runways(
+    registry: &Registry,
+    outlooks: Outlooks,
+    how: Register,
+) -> Result<Vec<Runway>> {
+    let mut runways = Vec::new();
+    for (ids, outlook) in outlooks {
+        runways.push(registry.must_leave_runway(&ids, outlook, how.allow_short_runway).await?);
+    }
+    Ok(runways)
 }
 
 impl<'a> Plan<'a> {
@@ -191,8 +228,9 @@ impl<'a> Plan<'a> {
         let batches: Vec<_> = parts.iter().map(|part| to_batch(part)).collect();
         // Scripts that run once per call pay in every round; they see the value before signing.
         let paid = if caller.only_shows() { &[] } else { done };
-        let deposits = deposits(funding, registry, caller, history, paid, &batches, freed).await?;
-        Ok(Self { parts, batches, deposits })
+        let (deposits, outlooks) =
+            deposits(funding, registry, caller, history, paid, &batches, freed).await?;
+        Ok(Self { parts, batches, deposits, outlooks })
     }
 }
 
@@ -263,8 +301,8 @@ fn count_in_order(
     }
 }
 
-/// Returns each batch's deposit: a cluster's first batch pays for all. Fails early if the contract would
-/// revert partway through.
+/// Returns each batch's deposit, and the funds that result: a cluster's first batch pays for all. Fails early
+/// if the contract would revert partway through.
 async fn deposits(
     funding: Funding,
     registry: &Registry,
@@ -273,7 +311,7 @@ async fn deposits(
     paid: &[Item],
     batches: &[Batch],
     freed: &BTreeMap<OperatorId, u32>,
-) -> Result<Vec<U256>> {
+) -> Result<(Vec<U256>, Outlooks)> {
     let (mut by_cluster, mut by_operator) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, u32>::new());
     for Batch { operators, validators } in batches {
         let count = u32::try_from(validators.len()).unwrap_or(u32::MAX);
@@ -285,8 +323,13 @@ async fn deposits(
         .for_each(|(id, count)| *count = count.saturating_sub(freed.get(id).copied().unwrap_or(0)));
     let (mut obstacles, mut deposits) =
         (registry.objections(caller.account, &by_operator).await?, BTreeMap::new());
-    for (ids, added) in by_cluster {
-        let Quote { funds, obstacle } = registry.quote_cluster(history, ids, Added::Keys(&added)).await?;
+    let mut outlooks = Outlooks::new();
+    for (ids, mut added) in by_cluster {
+        // Before a move within one cluster, that cluster still pays for the validators.
+        let present = history.validators_of(ids);
+        added.retain(|key| !present.contains(key));
+        let Quote { outlook, obstacle } = registry.quote_cluster(history, ids, Added::Keys(&added)).await?;
+        let funds = outlook.funds;
         let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
         let is_repeat = matches!(funding, Funding::Amount(_))
             && paid.iter().any(|item| item.payload.operator_ids == *ids);
@@ -307,6 +350,7 @@ async fn deposits(
         let obstacle = obstacle.map(str::to_owned).or_else(|| funds.shortfall(deposit.units));
         obstacles.extend(obstacle.map(|why| format!("cluster {cluster}: {why}")));
         deposits.insert(ids, deposit.units);
+        outlooks.insert(ids.clone(), outlook.after_deposit(deposit.units));
     }
     if !obstacles.is_empty() {
         caller.refuse(Error::WouldRevert(format!(
@@ -314,7 +358,8 @@ async fn deposits(
             obstacles.join("; ")
         )))?;
     }
-    Ok(batches.iter().map(|batch| deposits.remove(&batch.operators).unwrap_or_default()).collect())
+    let by_batch = batches.iter().map(|batch| deposits.remove(&batch.operators).unwrap_or_default());
+    Ok((by_batch.collect(), outlooks))
 }
 
 /// Returns a formatted [`Error::Keyshares`].

@@ -17,7 +17,7 @@ use types::PublicKeyBytes;
 use self::fit::{BeaconState, Fit};
 pub(crate) use self::fit::{exit_obstacle, withdrawal_address};
 use crate::chain::system::Queue;
-use crate::chain::{Action, Asset, Caller, ChainError, Money, Outcome, Registry};
+use crate::chain::{Action, Asset, Caller, ChainError, Money, Outcome, Registry, Runway};
 use crate::{Error, Result, Signing, Staking};
 
 const WEI_PER_GWEI: u64 = 1_000_000_000;
@@ -172,6 +172,8 @@ pub struct Requested {
     pub already_requested: Vec<PublicKeyBytes>,
     /// Ineligible validators that were skipped, each with the reason.
     pub unfit: BTreeMap<PublicKeyBytes, String>,
+    /// The runway of the cluster of a consolidation's target, once the oracles have reported it.
+    pub runway: Option<Runway>,
 }
 
 impl fmt::Display for Requested {
@@ -240,10 +242,11 @@ impl Staking {
         let Triage { wanted, already_requested, unfit } = Triage::of(&state, request, &keys)?;
 
         let mut transactions = Vec::with_capacity(wanted.len());
+        let mut runway = None;
         if !wanted.is_empty() {
             fee_to_offer(registry, request, limits).await?;
             if let Some((target, history)) = &payer {
-                Box::pin(runway::check(registry, &state, &wanted, *target, history)).await?;
+                runway = Box::pin(runway::check(registry, &state, &wanted, *target, history)).await?;
             }
             request.warning(wanted.len()).map_or(Ok(()), |warning| caller.confirm(&warning))?;
             caller.plan(if caller.sends() { wanted.len() } else { wanted.len().div_ceil(PER_SAFE_FILE) });
@@ -259,7 +262,7 @@ impl Staking {
             }
             caller.finish()?;
         }
-        Ok(Requested { request, from, transactions, already_requested, unfit })
+        Ok(Requested { request, from, transactions, already_requested, unfit, runway })
     }
 }
 

@@ -16,7 +16,6 @@ use types::OperatorId;
 
 use crate::chain::committee;
 use crate::chain::history::History;
-use crate::live::STOP_OLD_CLIENT;
 use crate::{Error, Result, Staking};
 
 /// A validator's secret key. It is wiped from memory once it is split.
@@ -122,7 +121,6 @@ impl Staking {
             if let Some((&validator, _)) = keys.iter().zip(known).find(|(_, is_known)| *is_known) {
                 return Err(Error::AlreadyRegistered { validator, owner });
             }
-            registry.out.warn(STOP_OLD_CLIENT);
         }
         let keyshares = Keyshares::new(items, common::time::unix_millis());
         Ok(Shares { keyshares, registrations_before, unchecked_blocks: history.unchecked_blocks })

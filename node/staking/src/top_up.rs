@@ -3,15 +3,16 @@
 use std::fmt;
 
 use alloy_primitives::Address;
-use api_client::Stake;
 use common::words::listed;
 use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use serde::Serialize;
-use types::{OperatorId, PublicKeyBytes};
+use types::OperatorId;
 
 use crate::chain::history::History;
-use crate::chain::{Action, Caller, ChainError, Money, NOT_MIGRATED, Outcome, Proof, Registry, committee};
+use crate::chain::{
+    Action, Caller, ChainError, Money, NOT_MIGRATED, Outcome, Outlook, Proof, Runway, committee,
+};
 use crate::{Error, Funding, Result, Signing, Staking};
 
 /// What to pay into a cluster, and when.
@@ -53,6 +54,8 @@ pub struct ToppedUp {
     /// Why the beacon node could not tell the effective balance. The runway was counted without it, and may
     /// be too long.
     pub stake_problem: Option<String>,
+    /// The runway after the payment; `None` if the cluster is liquidated.
+    pub runway: Option<Runway>,
     /// The result of the call.
     #[serde(flatten)]
     pub outcome: Option<Outcome>,
@@ -89,7 +92,7 @@ impl Staking {
             None => History::read(registry, owner, &[], Proof::None).await?,
         };
         let cluster = history.cluster(&ids);
-        let mut funds = registry.funds(owner, &cluster).await?;
+        let funds = registry.funds(owner, &cluster).await?;
         let is_liquidated = funds.is_liquidated;
         if is_liquidated && days.is_some() && !how.allow_liquidated {
             return Err(ChainError::Liquidated.into());
@@ -100,7 +103,12 @@ impl Staking {
         if is_liquidated {
             registry.out.warn("the cluster is liquidated, and a deposit does not restart it: use `capstan cluster reactivate`");
         }
-        let (mut is_due, mut stake_problem, validators) = (true, None, cluster.cluster.validator_count);
+        // A deposit only lengthens the runway, so it is made whatever is unknown.
+        let outlook = registry.outlook(&history, &ids).await?;
+        let funds = outlook.funds;
+        let stake_problem = days.and_then(|_| beacon_failure(&outlook));
+        let validators = cluster.cluster.validator_count;
+        let mut is_due = true;
         if let Some(days) = days {
             if validators == 0 {
                 let others = history
@@ -113,20 +121,13 @@ impl Staking {
                     "the cluster has no validators: check that --operators names the right cluster{others}"
                 ));
             }
-            funds = match registry.outlook(&history, &ids).await {
-                // Pay anyway: the beacon node could only raise the amount; not paying risks liquidation.
-                Err(Error::Beacon(why)) => {
-                    stake_problem = Some(why.to_string());
-                    let ether = ether_known(registry, &history.validators_of(&ids)).await;
-                    registry.at_stake(&cluster, funds, ether).await?
-                }
-                other => other?,
-            };
             let threshold =
                 how.below_days.map_or(registry.blocks_in(days) / 10 * 9, |days| registry.blocks_in(days));
             is_due = !funds.deposit_for(threshold).is_zero();
         }
         let amount = if is_due { how.funding } else { Funding::Nothing }.deposit(registry, &funds)?;
+        let after = outlook.after_deposit(amount.units);
+        let runway = (!is_liquidated).then(|| registry.report_runway(&ids, &after));
         if amount.units.is_zero() {
             return Ok(ToppedUp {
                 action: None,
@@ -135,6 +136,7 @@ impl Staking {
                 is_liquidated,
                 validators,
                 stake_problem,
+                runway,
                 outcome: None,
             });
         }
@@ -149,17 +151,12 @@ impl Staking {
             is_liquidated,
             validators,
             stake_problem,
+            runway,
             outcome: Some(outcome),
         })
     }
 }
 
-/// Total effective balance from a failing beacon node's partial data and the other sources.
-async fn ether_known(registry: &Registry, keys: &[PublicKeyBytes]) -> u64 {
-    let seen = match registry.beacon() {
-        Some(beacon) => beacon.known_stakes(keys).await.ok(),
-        None => None,
-    };
-    let stakes = seen.map_or_else(|| keys.iter().copied().map(Stake::none).collect(), |(stakes, _)| stakes);
-    registry.weigh_stakes(&stakes).ether
+fn beacon_failure(outlook: &Outlook) -> Option<String> {
+    outlook.unknown.as_ref().filter(|why| matches!(why, Error::Beacon(_))).map(ToString::to_string)
 }

@@ -76,7 +76,7 @@ export class Capstan {
    * @returns {Promise<RegisteredOperator>}
    */
   registerOperator({ key, passwordFile, ...sender }) {
-    return this.json("operator", "register", "--key", key, ...(passwordFile ? ["--password-file", passwordFile] : []), ...senderArgs(sender));
+    return this.json("operator", "register", "--fee", "0", "--key", key, ...(passwordFile ? ["--password-file", passwordFile] : []), ...senderArgs(sender));
   }
 
   /**
@@ -100,20 +100,22 @@ export class Capstan {
   }
 
   /**
-   * As few transactions as they fit into.
+   * As few transactions as they fit into. It pays nothing, and waives the checks of liveness and runway: a network is set up before its beacon
+   * nodes run, and scenarios test the nodes' own guards with owners who do not wait.
    * @param {Sender & { keyshares: string }} input
    * @returns {Promise<{ transactions: (Transaction & { validators: unknown[] })[] }>}
    */
   registerValidators({ keyshares, ...sender }) {
-    return this.json("validator", "register", "--keyshares", keyshares, ...senderArgs(sender));
+    return this.json("validator", "register", "--keyshares", keyshares, "--allow-live", "--allow-short-runway", ...senderArgs(sender));
   }
 
   /**
+   * Whether or not it has exited.
    * @param {Sender & { publicKey: string, operators: number[] }} input
    * @returns {Promise<Transaction>}
    */
   removeValidator({ publicKey, operators, ...sender }) {
-    return this.json("validator", "remove", "--public-key", publicKey, "--operators", operators.join(","), ...senderArgs(sender));
+    return this.json("validator", "remove", "--public-key", publicKey, "--operators", operators.join(","), "--allow-live", ...senderArgs(sender));
   }
 
   /**

@@ -19,8 +19,8 @@ pub use staking::chain::committee;
 use staking::chain::nodes::{self, Activity, parse_url};
 use staking::chain::{Action, Caller, Funds, Registry, signer_key};
 use staking::{
-    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Selected, Signer, Signing, Sources, Staking,
-    Wallet,
+    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Runway, Selected, Signer, Signing, Sources,
+    Staking, Wallet,
 };
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
@@ -130,8 +130,7 @@ impl ChainArgs {
         Ok(self.open().await?.with_reporter(Arc::new(out)))
     }
 
-    /// Returns `flag`, or else the first configured beacon node URL. Without one, validators that are live
-    /// elsewhere go unnoticed.
+    /// Returns `flag`, or else the first configured beacon node URL.
     pub(crate) fn beacon_url(&self, flag: Option<&str>) -> anyhow::Result<Option<String>> {
         match (flag, &self.config) {
             (None, Some(file)) => Ok(locate(file)?.beacon.urls.into_iter().next()),
@@ -281,6 +280,14 @@ pub(crate) fn warn_if_unitless(amount: Amount) -> Amount {
     amount
 }
 
+/// The waiver of the check of a cluster's runway.
+#[derive(Debug, Clone, Default, Args)]
+pub struct RunwayArgs {
+    /// Go on even if a cluster is left with a runway of less than 30 days, or with an unknown one
+    #[arg(long)]
+    pub allow_short_runway: bool,
+}
+
 /// What to pay into a cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FundingArgs {
@@ -422,6 +429,8 @@ impl ListenerArgs {
 struct CallResult {
     action: String,
     from: Address,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    runway: Option<Runway>,
     #[serde(flatten)]
     outcome: Outcome,
 }
@@ -430,11 +439,12 @@ struct CallResult {
 pub(crate) async fn call_and_print(
     mut caller: Caller<'_>,
     action: Action,
+    runway: Option<Runway>,
     out: Output,
 ) -> anyhow::Result<()> {
     let (what, from) = (action.what.clone(), caller.account);
     let (outcome, _) = caller.make(action).await?;
     caller.finish()?;
-    let done = CallResult { action: what, from, outcome };
+    let done = CallResult { action: what, from, runway, outcome };
     out.result(&done, format_args!("{}: {}", done.action, done.outcome))
 }

@@ -11,7 +11,8 @@ use crate::output::Output;
 /// Where effective balances come from. The largest figure counts.
 #[derive(Debug, Clone, Default, Args)]
 pub struct StakeArgs {
-    /// HTTP API of a beacon node, to read the validators' effective balance, including pending queues
+    /// HTTP API of a beacon node, to read the validators' state and effective balance, including pending
+    /// queues
     #[arg(long, value_name = "URL")]
     pub beacon_url: Option<String>,
     /// deposit_data files with the validators' stake
@@ -23,23 +24,38 @@ pub struct StakeArgs {
 }
 
 impl StakeArgs {
-    /// Opens the registry of `chain` with these sources, and with the beacon node of its configuration.
-    pub(crate) async fn open(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
-        let stake = Self { beacon_url: chain.beacon_url(self.beacon_url.as_deref())?, ..self.clone() };
-        stake.apply(chain.registry(out).await?).await
+    /// No source but a beacon node.
+    pub(crate) fn of_beacon(url: Option<&str>) -> Self {
+        Self { beacon_url: url.map(str::to_owned), ..Self::default() }
     }
 
-    /// Adds these balance sources.
-    ///
-    /// # Errors
-    /// A file or the beacon node cannot be used.
-    pub async fn apply(&self, registry: Registry) -> anyhow::Result<Registry> {
-        let mut registry = registry.with_deposit_data(&self.deposit_data)?;
-        if let Some(ether) = self.effective_balance {
-            registry = registry.with_effective_balance(ether);
-        }
-        Ok(match &self.beacon_url {
-            Some(url) => registry.with_beacon_node(url).await?,
+    /// Opens the registry of `chain` with these sources, and with the beacon node of its configuration.
+    pub(crate) async fn open(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+        let registry = self.open_without_beacon(chain, out).await?;
+        Ok(match chain.beacon_url(self.beacon_url.as_deref())? {
+            Some(url) => registry.with_beacon_node(&url).await?,
+            None => registry,
+        })
+    }
+
+    /// As [`Self::open`], but a beacon node that cannot be used fails only the checks that need it.
+    pub(crate) async fn open_for_call(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+        let registry = self.open_without_beacon(chain, out).await?;
+        Ok(match chain.beacon_url(self.beacon_url.as_deref())? {
+            Some(url) => registry.trying_beacon_node(&url).await,
+            None => registry,
+        })
+    }
+
+    /// Opens the registry of `chain` with the other sources.
+    pub(crate) async fn open_without_beacon(
+        &self,
+        chain: &ChainArgs,
+        out: Output,
+    ) -> anyhow::Result<Registry> {
+        let registry = chain.registry(out).await?.with_deposit_data(&self.deposit_data)?;
+        Ok(match self.effective_balance {
+            Some(ether) => registry.with_effective_balance(ether),
             None => registry,
         })
     }

@@ -48,12 +48,14 @@ contract's deployment: if the execution client omitted one of the owner's regist
 would be wrong and nodes would reject these validators. This takes minutes with a local client, and
 hours with a rate-limited provider. --trust-logs skips the verification.
 
-In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
+It refuses validators that are live, and a runway of less than 30 days. Both checks need a beacon
+node: without one it refuses too.
 
 Examples:
   capstan validator register --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --keyshares keyshares.json --days 365 --signer-key-file owner.key
-  capstan validator register --network hoodi --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json --days 365 \\
+      --signer-key-file owner.key
+  capstan validator register --config capstan.toml \\
       --keyshares keyshares.json --amount 1.5eth --safe-batch register.json";
 
 pub(crate) const VALIDATOR_REMOVE: &str = "\
@@ -61,12 +63,13 @@ The operators stop signing for a removed validator; it stays active on the beaco
 penalised until another client signs for it or it has exited. After an interruption run the same
 command again.
 
-In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
+It refuses validators that have not exited. That check needs a beacon node: without one it refuses
+too.
 
 Examples:
   capstan validator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --keyshares keyshares.json --safe-batch remove.json
-  capstan validator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json --safe-batch remove.json
+  capstan validator remove --config capstan.toml \\
       --public-key 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const DKG_OPERATOR: &str = "\

@@ -12,7 +12,7 @@ use types::OperatorId;
 
 use super::staking_help as help;
 use crate::chain::args::{CallArgs, call_and_print};
-use crate::chain::{Action, Amount, Asset, Caller, Registry};
+use crate::chain::{Action, Amount, Asset, Caller, OperatorTerms, Registry};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -36,7 +36,7 @@ pub enum ManageCommand {
     Whitelist(WhitelistCommand),
     /// Remove the operator from the registry permanently
     #[command(after_long_help = help::OPERATOR_REMOVE)]
-    Remove(One),
+    Remove(RemoveArgs),
 }
 
 /// `capstan operator fee ...`
@@ -81,6 +81,16 @@ pub struct One {
     id: OperatorId,
     #[command(flatten)]
     call: CallArgs,
+}
+
+/// An operator to remove.
+#[derive(Debug, Args)]
+pub struct RemoveArgs {
+    /// Remove an operator that still has validators. Those left without a quorum go offline
+    #[arg(long)]
+    allow_live: bool,
+    #[command(flatten)]
+    of: One,
 }
 
 /// A call for operators of one owner.
@@ -152,7 +162,7 @@ impl ManageCommand {
                 | FeeCommand::Cancel(of),
             )
             | Self::Withdraw(WithdrawArgs { of, .. })
-            | Self::Remove(of) => (std::slice::from_ref(&of.id), &of.call),
+            | Self::Remove(RemoveArgs { of, .. }) => (std::slice::from_ref(&of.id), &of.call),
             Self::Private(of)
             | Self::Public(of)
             | Self::Whitelist(
@@ -181,25 +191,30 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     let caller = Caller::open(&registry, call.send.signing(out)?, Some(first.owner)).await?;
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
-        ManageCommand::Fee(command) => fee(command, &registry, &caller)?,
+        ManageCommand::Fee(command) => fee(command, &registry, &caller).await?,
         ManageCommand::Withdraw(args) => withdraw(args, &registry, &caller).await?,
         ManageCommand::Private(_) => Action::new("make private", operator::set_privacy(ids, true)),
         ManageCommand::Public(_) => Action::new("make public", operator::set_privacy(ids, false)),
         ManageCommand::Whitelist(command) => whitelist(command, ids),
-        ManageCommand::Remove(of) => {
-            let validators = first.validators.saturating_add(first.legacy_validators);
-            caller.confirm(&format!(
-                "{} will lose this operator, and its key can never be registered again",
-                plural(validators, "validator")
-            ))?;
-            Action::new("remove", operator::remove(of.id.get()))
-        }
+        ManageCommand::Remove(args) => remove(args, &first, &caller)?,
     };
     action.what = format!("{whose}: {}", action.what);
-    call_and_print(caller, action, out).await
+    call_and_print(caller, action, None, out).await
 }
 
-fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
+fn remove(args: &RemoveArgs, terms: &OperatorTerms, caller: &Caller<'_>) -> anyhow::Result<Action> {
+    let validators = terms.validators.saturating_add(terms.legacy_validators);
+    ensure!(
+        validators == 0 || args.allow_live,
+        "the operator still has {}, whose committees may be left without a quorum: have the owners move or remove them, or \
+         pass --allow-live",
+        plural(validators, "validator")
+    );
+    caller.confirm("the operator's key can never be registered again")?;
+    Ok(Action::new("remove", operator::remove(args.of.id.get())))
+}
+
+async fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
     let change = |args: &FeeArgs, verb: &str, encode: fn(_, _) -> _| {
         let fee = args.fee.of(registry.asset())?;
         if fee.units.is_zero() {
@@ -214,7 +229,10 @@ fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow
         FeeCommand::Declare(args) => change(args, "declare a fee of", operator::declare_fee),
         FeeCommand::Reduce(args) => change(args, "reduce the fee to", operator::reduce_fee),
         FeeCommand::Execute(of) => {
-            Ok(Action::new("execute the declared fee", operator::execute_fee(of.id.get())))
+            let declared = registry.declared_fee(of.id).await?;
+            let yearly = declared.map(|declared| registry.per_year(registry.asset().money(declared.fee)));
+            let amount = yearly.map(|fee| format!(" of {fee} a year")).unwrap_or_default();
+            Ok(Action::new(format!("execute the declared fee{amount}"), operator::execute_fee(of.id.get())))
         }
         FeeCommand::Cancel(of) => {
             Ok(Action::new("cancel the declared fee", operator::cancel_fee(of.id.get())))

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use alloy_primitives::{Address, B256, U256};
+use alloy_primitives::{Address, B256};
 use anyhow::{Context, bail};
 use clap::Args;
 use contracts_abi::{RegistryEvent, call};
@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::node_args::locate;
 use crate::chain::args::{ChainArgs, SendArgs};
-use crate::chain::{Action, Amount, Caller, Outcome, ShownCall};
+use crate::chain::{Action, Amount, Caller, Money, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -34,10 +34,10 @@ pub struct OperatorRegisterArgs {
     /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
-    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. 0 by default,
-    /// and an operator with fee 0 can never raise it
+    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. A fee of 0
+    /// can never be raised
     #[arg(long, value_name = "AMOUNT")]
-    pub fee: Option<Amount>,
+    pub fee: Amount,
     /// Accept validators from whitelisted accounts only
     #[arg(long)]
     pub private: bool,
@@ -46,7 +46,25 @@ pub struct OperatorRegisterArgs {
     pub send: SendArgs,
 }
 
-/// What the command did.
+/// What the command did, and at which fee.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct OperatorRegistration {
+    /// What each validator of 32 ETH pays in a year.
+    pub fee_per_year: Money,
+    /// The call's result.
+    #[serde(flatten)]
+    pub outcome: OperatorRegistered,
+}
+
+impl fmt::Display for OperatorRegistration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lasting = if self.fee_per_year.units.is_zero() { ", which can never be raised" } else { "" };
+        writeln!(f, "fee       {} a year for each validator of 32 ETH{lasting}", self.fee_per_year)?;
+        self.outcome.fmt(f)
+    }
+}
+
+/// The result of the call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum OperatorRegistered {
@@ -94,43 +112,28 @@ pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()>
 ///
 /// # Errors
 /// As [`run`].
-pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistered> {
+pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistration> {
     let key = public_key(args, out)?.to_base64();
     let registry = args.chain.registry(out).await?;
     // The sender becomes the owner, so `--calldata` can assume any account.
     let mut caller =
         Caller::open(&registry, args.send.signing(out)?, args.send.calldata.then_some(Address::ZERO)).await?;
-    let fee = match args.fee {
-        Some(fee) => fee.of(registry.asset())?.units,
-        None => confirm_zero_fee(caller.sends(), out)?,
-    };
+    let fee = args.fee.of(registry.asset())?;
     let (outcome, events) = caller
-        .make(Action::new("register an operator", call::operator::register(&key, fee, args.private)))
+        .make(Action::new("register an operator", call::operator::register(&key, fee.units, args.private)))
         .await?;
     caller.finish()?;
-    match outcome {
+    let outcome = match outcome {
         Outcome::Sent { transaction_hash, block } => {
             let Some(operator_id) = events.iter().find_map(|event| registered_id(event, &key)) else {
                 bail!("transaction {transaction_hash} was mined, but its logs contain no operator id");
             };
-            Ok(OperatorRegistered::Sent { operator_id, transaction_hash, block })
+            OperatorRegistered::Sent { operator_id, transaction_hash, block }
         }
-        Outcome::Shown(call) => Ok(OperatorRegistered::Shown(call)),
-        Outcome::Written { .. } => Ok(OperatorRegistered::Written(outcome)),
-    }
-}
-
-/// Returns fee 0 after warning that it is permanent. At a terminal, asks before it is sent.
-fn confirm_zero_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
-    out.note(
-        "warning: without --fee the operator is registered with fee 0. A fee of 0 can never be raised: charging a fee later \
-         requires a new key and a new registration. Pass --fee AMOUNT, or --fee 0 to confirm",
-    );
-    let is_asked = is_sent && out.is_for_a_person();
-    if is_asked && !out.confirm("Register with fee 0?")? {
-        return Err(usage("nothing was sent: set the fee with --fee"));
-    }
-    Ok(U256::ZERO)
+        Outcome::Shown(call) => OperatorRegistered::Shown(call),
+        Outcome::Written { .. } => OperatorRegistered::Written(outcome),
+    };
+    Ok(OperatorRegistration { fee_per_year: registry.per_year(fee), outcome })
 }
 
 fn registered_id(event: &RegistryEvent, key: &str) -> Option<u64> {

@@ -46,8 +46,8 @@ Example:
       --id 7,8 --accounts 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_REMOVE: &str = "\
-The operator's earnings are paid out, and its clusters continue with one operator fewer. Its id and
-key cannot be used again.
+The operator's earnings are paid out. Its id and key cannot be used again. An operator that still
+has validators is refused: with --allow-live, their clusters continue with one operator fewer.
 
 Example:
   capstan operator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -83,39 +83,44 @@ Example:
       --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_WITHDRAW: &str = "\
-A cluster with validators must keep its collateral. With --keep-days nothing is sent if the runway
-is no longer than that. Pass --beacon-url to include stake that the oracles have not reported yet.
+A cluster with validators must keep a runway of 30 days, at the effective balance that the beacon
+node shows. With --keep-days nothing is sent if the runway is no longer than that.
 
 Example:
   capstan cluster withdraw --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --operators 1,2,3,4 --keep-days 90 --signer-key-file owner.key";
+      --beacon-url http://127.0.0.1:5052 --operators 1,2,3,4 --keep-days 90 \\
+      --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_LIQUIDATE: &str = "\
 The owner may do this at any time, anyone else when the balance is below the collateral. The
-operators stop signing, and the balance goes to the caller.
+operators stop signing, and the balance goes to the caller. Your own cluster is refused unless the
+beacon node shows that its validators have exited.
 
 Example:
   capstan cluster liquidate --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --operators 1,2,3,4 --signer-key-file owner.key";
+      --beacon-url http://127.0.0.1:5052 --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_REACTIVATE: &str = "\
-The operators sign again: make sure that no other client runs these validators.
+The operators sign again, so the beacon node must show no attestation of these validators in this
+epoch or the last. The deposit must buy a runway of 30 days.
 
 Example:
   capstan cluster reactivate --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+      --beacon-url http://127.0.0.1:5052 --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_MIGRATE: &str = "\
-Registry v2 only. The SSV balance is refunded, and a liquidated cluster is reactivated. This cannot
-be undone.
+Registry v2 only. The SSV balance is refunded, and a liquidated cluster is reactivated, with the
+checks of `capstan cluster reactivate`. The deposit must buy a runway of 30 days. This cannot be
+undone.
 
 Example:
   capstan cluster migrate --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
+      --beacon-url http://127.0.0.1:5052 --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_UPDATE_BALANCE: &str = "\
 Registry v2 only. Anyone may call it with a proof against a root that the oracles have committed.
-A cluster that cannot pay for its new balance is liquidated.
+A cluster that cannot pay for its new balance is liquidated, so a higher balance that leaves less
+than 30 days of runway is refused.
 
 Example:
   capstan cluster update-balance --network hoodi --execution-url http://127.0.0.1:8545 \\

@@ -4,7 +4,7 @@ use clap::Args;
 use keyshares::Keyshares;
 use staking::{Move, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, SelectionArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, RunwayArgs, SelectionArgs, SendArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -51,6 +51,8 @@ struct Risks {
     /// the validators will be slashed
     #[arg(long)]
     trust_removal: bool,
+    #[command(flatten)]
+    runway: RunwayArgs,
 }
 
 /// Runs the command.
@@ -72,6 +74,7 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
     (how.trust_removal, how.proposal_epochs) = (args.risks.trust_removal, args.proposal_epochs);
+    how.register.allow_short_runway = args.risks.runway.allow_short_runway;
     let staking = Staking::from(args.stake.open(&args.chain, out).await?);
     let signing = args.send.signing(out)?;
     let moved = match &target {

@@ -7,7 +7,7 @@ use keyshares::Keyshares;
 pub use staking::ValidatorsRegistered;
 use staking::{Error, Register, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, RoundsArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, RoundsArgs, RunwayArgs, SendArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
 
@@ -48,10 +48,13 @@ pub struct ValidatorRegisterArgs {
 /// Flags that turn safety checks off.
 #[derive(Debug, Default, Args)]
 pub struct Overrides {
-    /// Register validators that the beacon node reports as live. If another client still signs for them, they
-    /// will be slashed
+    /// Register validators without checking that they are silent. If another client still signs for them,
+    /// they will be slashed
     #[arg(long)]
     pub allow_live: bool,
+    /// The check of the runway.
+    #[command(flatten)]
+    pub runway: RunwayArgs,
     /// Register validators that another owner has registered. Nodes ignore them, and you still pay for them
     #[arg(long)]
     pub ignore_other_owner: bool,
@@ -77,7 +80,8 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     let mut how = Register::new(args.funding.funding());
     (how.trust_logs, how.trust_order) = (args.trust_logs, args.trust_order);
     (how.allow_live, how.ignore_other_owner) = (args.overrides.allow_live, args.overrides.ignore_other_owner);
-    let staking = Staking::from(args.stake.open(&args.chain, out).await?);
+    how.allow_short_runway = args.overrides.runway.allow_short_runway;
+    let staking = Staking::from(args.stake.open_for_call(&args.chain, out).await?);
     match staking.register(&file, how, args.send.signing(out)?).await {
         Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
             Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))

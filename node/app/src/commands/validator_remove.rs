@@ -1,12 +1,13 @@
 //! `capstan validator remove` and `exit`: the two ways in which validators leave.
 
 use clap::Args;
-use staking::Leaving;
 pub use staking::ValidatorsLeft;
+use staking::{Leaving, Staking};
 use types::OperatorId;
 
 use crate::chain::args::{ChainArgs, RoundsArgs, SelectionArgs, SendArgs, committee};
 use crate::chain::bulk::Work;
+use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
 
 /// Validators to remove or to exit
@@ -31,10 +32,10 @@ pub struct ValidatorRemoveArgs {
 pub struct RemoveArgs {
     #[command(flatten)]
     of: ValidatorRemoveArgs,
-    /// HTTP API of a beacon node, used to refuse validators that have not exited
+    /// HTTP API of a beacon node, to check that the validators have exited
     #[arg(long, value_name = "URL", help_heading = None)]
     beacon_url: Option<String>,
-    /// Remove validators even if they have not exited: they go offline and are penalised
+    /// Remove validators without that check: active ones go offline and are penalised
     #[arg(long, help_heading = None)]
     allow_live: bool,
     #[command(flatten, next_help_heading = None)]
@@ -55,11 +56,14 @@ pub struct ExitArgs {
 ///
 /// # Errors
 /// Wrong network or contract; validators that the account has not registered with these operators; the beacon
-/// node shows one that has not exited; the contract refuses; a transaction does not get into a block.
+/// node shows one that has not exited, or none can tell; the contract refuses; a transaction does not get
+/// into a block.
 pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_live: args.allow_live, ..args.of.leaving(Work::Remove)? };
-    let beacon_url = args.of.chain.beacon_url(args.beacon_url.as_deref())?;
-    let done = leave(leaving, &args.of, beacon_url.as_deref(), out).await?;
+    let named = args.of.selection.read()?;
+    let registry =
+        StakeArgs::of_beacon(args.beacon_url.as_deref()).open_for_call(&args.of.chain, out).await?;
+    let done = Staking::from(registry).leave_as(leaving, &named, args.of.send.signing(out)?).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }
@@ -70,7 +74,9 @@ pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
 /// As [`remove`], without the check of the beacon node; nodes ignore a registration.
 pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
-    let done = leave(leaving, &args.of, None, out).await?;
+    let named = args.of.selection.read()?;
+    let staking = args.of.chain.staking(out).await?;
+    let done = staking.leave_as(leaving, &named, args.of.send.signing(out)?).await?;
     out.result(&done, &done)
 }
 
@@ -79,18 +85,4 @@ impl ValidatorRemoveArgs {
         let operators = (!self.operators.is_empty()).then(|| committee(&self.operators)).transpose()?;
         Ok(Leaving { work, operators, allow_live: false, allow_ignored: false })
     }
-}
-
-async fn leave(
-    leaving: Leaving,
-    args: &ValidatorRemoveArgs,
-    beacon_url: Option<&str>,
-    out: Output,
-) -> anyhow::Result<ValidatorsLeft> {
-    let named = args.selection.read()?;
-    let mut staking = args.chain.staking(out).await?;
-    if let Some(url) = beacon_url {
-        staking = staking.with_beacon_node(url).await?;
-    }
-    Ok(staking.leave_as(leaving, &named, args.send.signing(out)?).await?)
 }

@@ -30,7 +30,7 @@ const EARLY_SLOTS: u64 = 3;
 /// Why the beacon chain's state is not known.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("the beacon node cannot be used: {0}")]
-pub struct BeaconFailure(String);
+pub struct BeaconFailure(pub(crate) String);
 
 impl From<BeaconError> for BeaconFailure {
     fn from(error: BeaconError) -> Self {

@@ -1,7 +1,6 @@
 //! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
 use common::files::write_new_secret;
@@ -16,9 +15,6 @@ use super::safe;
 use super::sender::{Mined, Sender};
 use super::token::lacks_approval;
 use crate::{Error, Result, Signing, Wallet};
-
-/// Time to read a two-line warning.
-const PAUSE_SECONDS: u64 = 15;
 
 /// A planned contract call.
 #[derive(Debug, Clone)]
@@ -176,18 +172,6 @@ impl<'a> Caller<'a> {
             return Err(Error::Declined);
         }
         Ok(())
-    }
-
-    /// Pauses so that a user at a terminal can react to a warning. A prompt would hang scripts started from a
-    /// terminal.
-    pub(crate) async fn pause(&self) {
-        if self.sends() && self.registry.out.draws_progress() {
-            self.registry.out.note(format_args!(
-                "no beacon node has checked that: sending in {PAUSE_SECONDS} seconds, unless you press Ctrl-C. --beacon-url checks it, and \
-                 --allow-live skips this pause"
-            ));
-            tokio::time::sleep(Duration::from_secs(PAUSE_SECONDS)).await;
-        }
     }
 
     /// Fails with a reason why the contract would revert. If calls are only shown, warns instead: the user

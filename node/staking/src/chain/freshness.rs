@@ -37,12 +37,33 @@ impl Registry {
         self.read_current(caller, History::read(self, caller.account, operators, proof)).await
     }
 
-    /// Fails if `reading` is stale.
+    /// Fails if `reading` is stale, unless calls are only shown: the contract refuses an outdated tuple.
     pub(crate) async fn read_current(
         &self,
         caller: &Caller<'_>,
         reading: impl Future<Output = Result<History, ChainError>>,
     ) -> crate::Result<History> {
+        let (history, outdated) = self.read_dated(caller, reading).await?;
+        outdated.map_or(Ok(()), |error| caller.refuse(error.into()))?;
+        Ok(history)
+    }
+
+    /// Fails if `reading` is stale, however calls are signed: nothing refuses an outdated nonce.
+    pub(crate) async fn read_for_nonce(
+        &self,
+        caller: &Caller<'_>,
+        reading: impl Future<Output = Result<History, ChainError>>,
+    ) -> crate::Result<History> {
+        let (history, outdated) = self.read_dated(caller, reading).await?;
+        outdated.map_or(Ok(history), |error| Err(error.into()))
+    }
+
+    /// Returns the history, and [`ChainError::Outdated`] if it is stale.
+    async fn read_dated(
+        &self,
+        caller: &Caller<'_>,
+        reading: impl Future<Output = Result<History, ChainError>>,
+    ) -> Result<(History, Option<ChainError>), ChainError> {
         let account = caller.account;
         let sent = match caller.next_nonce() {
             Some(nonce) => nonce,
@@ -52,10 +73,9 @@ impl Registry {
         let head = self.head_with_nonce(account, sent).await?;
         let history = Box::pin(reading).await?;
         let block = history.last_block;
-        if head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await? {
-            caller.refuse(ChainError::Outdated { account, block }.into())?;
-        }
-        Ok(history)
+        let is_stale =
+            head.is_none_or(|head| block < head) || self.has_registered_after(account, block).await?;
+        Ok((history, is_stale.then_some(ChainError::Outdated { account, block })))
     }
 
     /// Returns the head block once it includes this many of the account's transactions. Retries, as responses

@@ -121,9 +121,26 @@ impl History {
         operators: &[OperatorId],
         cluster: Option<&[OperatorId]>,
     ) -> Result<Self, ChainError> {
+        // Registry v1 charges by the count in the tuple.
+        if registry.generation == Generation::V1 {
+            return Box::pin(Self::read(registry, owner, operators, Proof::None)).await;
+        }
+        Self::read_for_validators(registry, owner, operators, cluster).await
+    }
+
+    /// Reads the history with all validators of one or all clusters, as the contract confirms.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn read_for_validators(
+        registry: &Registry,
+        owner: Address,
+        operators: &[OperatorId],
+        cluster: Option<&[OperatorId]>,
+    ) -> Result<Self, ChainError> {
         let history = Box::pin(Self::read(registry, owner, operators, Proof::None)).await?;
-        // Registry v1 charges by the count in the tuple, and the logs since a checkpoint are verified.
-        if registry.generation == Generation::V1 || registry.basis.is_some() {
+        // The logs since a checkpoint are verified.
+        if registry.basis.is_some() {
             return Ok(history);
         }
         for ids in cluster.map_or_else(|| history.clusters(), |ids| vec![ids.to_vec()]) {

@@ -13,22 +13,20 @@ use super::amount::Money;
 use super::error::ChainError;
 use super::funds::{Asset, Funds};
 use super::registry::Registry;
+use super::runway::Outlook;
 use super::weight::burn_rate;
 
 /// The error for paying into a cluster from before registry v2.
 pub const NOT_MIGRATED: &str =
     "IncorrectClusterVersion: the cluster still pays in SSV; run `capstan cluster migrate` first";
 
-/// A call that leaves a shorter runway causes a warning.
-pub const SHORT_RUNWAY_DAYS: u32 = 30;
-
 const SECONDS_PER_DAY: u64 = 86_400;
 
 /// A cluster's projected state: active, paying in the registry's asset, with added validators.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub struct Quote {
     /// Projected funds, before any deposit.
-    pub funds: Funds,
+    pub outlook: Outlook,
     /// Why validators cannot be added now, with the contract's error name.
     pub obstacle: Option<&'static str>,
 }
@@ -71,14 +69,6 @@ impl Registry {
         Ok(fee)
     }
 
-    /// Quotes a new or existing cluster with `added` more validators of 32 ether, by the contract alone.
-    ///
-    /// # Errors
-    /// [`ChainError`]
-    pub async fn quote(&self, owner: Address, cluster: &ClusterRef, added: u32) -> Result<Quote, ChainError> {
-        self.quote_at(owner, cluster, 0, (added, MIN_ETHER * u64::from(added))).await
-    }
-
     /// Quotes a cluster whose validators have at least `ether`, and the added ones `added_ether`, in total.
     pub(super) async fn quote_at(
         &self,
@@ -86,6 +76,7 @@ impl Registry {
         cluster: &ClusterRef,
         ether: u64,
         (added, added_ether): (u32, u64),
+        unknown: Option<crate::Error>,
     ) -> Result<Quote, ChainError> {
         let fee = self.fee_of(cluster).await?;
         let (asset, count) = (self.asset(), cluster.cluster.validator_count);
@@ -117,7 +108,8 @@ impl Registry {
         let added_ether = if is_weighed { added_ether } else { MIN_ETHER * u64::from(added) };
         let burn_rate = rate.saturating_add(burn_rate(fee, added_ether));
         let collateral = self.collateral(Books::Current, burn_rate, count.saturating_add(added)).await?;
-        Ok(Quote { funds: Funds { asset, balance, burn_rate, collateral, is_liquidated: false }, obstacle })
+        let funds = Funds { asset, balance, burn_rate, collateral, is_liquidated: false };
+        Ok(Quote { outlook: Outlook { funds, unknown }, obstacle })
     }
 
     /// Returns why any operator would reject its `added` validators of this owner, with the contract's error

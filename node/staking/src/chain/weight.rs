@@ -14,13 +14,14 @@ use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::Books;
 use types::{OperatorId, PublicKeyBytes};
 
-use super::beacon::Beacon;
+use super::beacon::{Beacon, BeaconFailure};
 use super::error::ChainError;
 use super::funds::{Asset, Funds};
 use super::history::History;
 use super::quote::Quote;
 use super::registry::Registry;
-use crate::{Result, deposit_data};
+use super::runway::Outlook;
+use crate::{Error, Result, deposit_data};
 
 /// The contract's units per 32 ether. It rounds a cluster's total up.
 const UNITS_PER_FEE: u64 = 10_000;
@@ -29,6 +30,8 @@ const UNITS_PER_FEE: u64 = 10_000;
 #[derive(Default)]
 pub(crate) struct Sources {
     beacon: Option<Beacon>,
+    /// Why the given beacon node could not be opened.
+    failure: Option<BeaconFailure>,
     /// Deposits counted as not yet made.
     deposits: BTreeMap<PublicKeyBytes, Vec<QueuedDeposit>>,
     /// User-stated balance per validator, in ether.
@@ -47,6 +50,13 @@ pub struct Weight {
 }
 
 impl Weight {
+    /// Of validators whose keys are not known, with `each` ether if that is stated.
+    fn of_count(count: u32, each: Option<u64>) -> Self {
+        let largest = each.unwrap_or(MIN_ETHER);
+        let assumed = if each.is_some() { 0 } else { usize::try_from(count).unwrap_or(usize::MAX) };
+        Self { ether: largest * u64::from(count), assumed, largest }
+    }
+
     /// Total ether if each validator of unknown balance has `each` ether.
     fn ether_assuming(self, each: u64) -> u64 {
         self.ether + each.saturating_sub(MIN_ETHER) * u64::try_from(self.assumed).unwrap_or(0)
@@ -76,6 +86,16 @@ impl Registry {
     pub async fn with_beacon_node(mut self, url: &str) -> Result<Self> {
         self.sources.beacon = Some(Beacon::connect(url, &self.rules).await?);
         Ok(self)
+    }
+
+    /// Connects to this beacon node. If it cannot be used, that fails only the checks that need it, which
+    /// the user may have waived.
+    pub async fn trying_beacon_node(mut self, url: &str) -> Self {
+        match Beacon::connect(url, &self.rules).await {
+            Ok(beacon) => self.sources.beacon = Some(beacon),
+            Err(failure) => self.sources.failure = Some(failure),
+        }
+        self
     }
 
     /// Also counts the stake in these `deposit_data` files.
@@ -111,24 +131,29 @@ impl Registry {
         self.sources.beacon.as_ref()
     }
 
+    /// Its beacon node, or why there is none.
+    pub(crate) fn usable_beacon(&self) -> Result<&Beacon> {
+        self.beacon().ok_or_else(|| self.sources.failure.clone().map_or(Error::NoBeacon, Error::Beacon))
+    }
+
     /// Whether any source has per-validator balances.
     pub(super) fn weighs_by_key(&self) -> bool {
         self.beacon().is_some() || !self.sources.deposits.is_empty()
     }
 
-    /// Sums effective balances.
-    ///
-    /// # Errors
-    /// The beacon node fails.
-    pub async fn weigh(&self, keys: &[PublicKeyBytes]) -> Result<Weight> {
-        Ok(self.weight(&self.stakes(keys).await?, self.sources.each))
-    }
-
-    async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>> {
-        Ok(match self.beacon().filter(|_| !keys.is_empty()) {
-            Some(beacon) => beacon.stakes(keys).await?,
-            None => keys.iter().copied().map(Stake::none).collect(),
-        })
+    /// Sums effective balances as far as they are known. Also returns why the sum may be too low.
+    async fn weigh(&self, keys: &[PublicKeyBytes], each: Option<u64>) -> (Weight, Option<Error>) {
+        if keys.is_empty() {
+            return (Weight::default(), None);
+        }
+        let unseen = || keys.iter().copied().map(Stake::none).collect();
+        let (stakes, failure) = match self.beacon() {
+            Some(beacon) => beacon.known_stakes(keys).await.unwrap_or_else(|why| (unseen(), Some(why))),
+            None => (unseen(), self.sources.failure.clone()),
+        };
+        let weight = self.weight(&stakes, each);
+        let lacks_source = self.beacon().is_none() && weight.assumed > 0;
+        (weight, failure.map(Error::Beacon).or(lacks_source.then_some(Error::NoBeacon)))
     }
 
     /// Sums the effective balances of already fetched stakes and the other sources.
@@ -160,17 +185,18 @@ impl Registry {
         weight
     }
 
-    /// Total ether of a cluster's registered validators. `beside` is the largest new one's. Logs assumptions.
+    /// Total ether of a cluster's registered validators, and why it may be more. `beside` is the largest new
+    /// one's. Logs assumptions.
     async fn registered_ether(
         &self,
         history: &History,
         ids: &[OperatorId],
         each: Option<u64>,
         beside: u64,
-    ) -> Result<u64> {
+    ) -> Result<(u64, Option<Error>)> {
         let (keys, cluster) = (history.validators_of(ids), history.cluster(ids));
-        let weight = self.weight(&self.stakes(&keys).await?, each);
-        if self.beacon().is_some() {
+        let (weight, unknown) = self.weigh(&keys, each).await;
+        if self.beacon().is_some() && unknown.is_none() {
             // Their deposits are still to come, and would shorten the cluster's runway.
             let presumed = weight.largest.max(beside);
             if weight.assumed > 0 {
@@ -180,9 +206,9 @@ impl Registry {
                 );
                 self.note_assumption(ids, &assumed, &self.remedy(&[], true));
             }
-            return Ok(weight.ether_assuming(presumed));
+            return Ok((weight.ether_assuming(presumed), None));
         }
-        if weight.assumed > 0 {
+        if matches!(unknown, Some(Error::NoBeacon)) {
             let assumed = format!(
                 "the effective balance recorded in the contract for {}",
                 plural(weight.assumed, "registered validator")
@@ -193,12 +219,13 @@ impl Registry {
         let added = deposits.map(|deposit| deposit.amount / GWEI_PER_ETHER).fold(0, u64::saturating_add);
         let count = u64::from(cluster.cluster.validator_count);
         if added == 0 || self.asset() != Asset::Eth || !cluster.cluster.active {
-            return Ok(weight.ether);
+            return Ok((weight.ether, unknown));
         }
         // If the oracles reported more than the minimum, deposits may be top-ups of that.
         let reported = self.effective_balance(history.owner, &cluster).await?;
         let topped_up = reported.saturating_add(added).min(MAX_ETHER * count);
-        Ok(if reported > MIN_ETHER * count { weight.ether.max(topped_up) } else { weight.ether })
+        let ether = if reported > MIN_ETHER * count { weight.ether.max(topped_up) } else { weight.ether };
+        Ok((ether, unknown))
     }
 
     /// Recomputes `funds` for `ether` of effective balance, if that costs more.
@@ -222,14 +249,14 @@ impl Registry {
     /// An existing cluster's funds once the oracles have reported. Logs its assumptions.
     ///
     /// # Errors
-    /// The contract or the beacon node cannot be asked.
-    pub async fn outlook(&self, history: &History, ids: &[OperatorId]) -> Result<Funds> {
+    /// The contract cannot be asked.
+    pub async fn outlook(&self, history: &History, ids: &[OperatorId]) -> Result<Outlook> {
         let cluster = history.cluster(ids);
         let now = self.funds(history.owner, &cluster).await?;
         if now.asset != Asset::Eth {
-            return Ok(now);
+            return Ok(Outlook { funds: now, unknown: None });
         }
-        let ether = self.registered_ether(history, ids, self.sources.each, 0).await?;
+        let (ether, unknown) = self.registered_ether(history, ids, self.sources.each, 0).await?;
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
             self.out.warn(format_args!(
@@ -237,7 +264,7 @@ impl Registry {
                 listed(ids)
             ));
         }
-        Ok(later)
+        Ok(Outlook { funds: later, unknown })
     }
 
     /// Quotes a new or existing cluster with more validators, once the oracles have reported. Logs its
@@ -252,21 +279,17 @@ impl Registry {
         added: Added<'_>,
     ) -> Result<Quote> {
         let each = self.sources.each;
-        let (count, new) = match added {
-            Added::Keys(keys) => (u32::try_from(keys.len()).unwrap_or(u32::MAX), self.weigh(keys).await?),
-            Added::Count(count) => {
-                let assumed = if each.is_some() { 0 } else { usize::try_from(count).unwrap_or(usize::MAX) };
-                (
-                    count,
-                    Weight {
-                        ether: each.unwrap_or(MIN_ETHER) * u64::from(count),
-                        assumed,
-                        largest: each.unwrap_or(MIN_ETHER),
-                    },
-                )
-            }
+        let count = match added {
+            Added::Keys(keys) => u32::try_from(keys.len()).unwrap_or(u32::MAX),
+            Added::Count(count) => count,
         };
-        if new.assumed > 0 {
+        let (new, new_unknown) = match added {
+            Added::Keys(keys) => self.weigh(keys, each).await,
+            Added::Count(_) => (Weight::of_count(count, each), None),
+        };
+        // Keys that a beacon node does not know have no stake yet; `validator ready` weighs their deposits.
+        let is_seen = matches!(added, Added::Keys(_)) && new_unknown.is_none();
+        if new.assumed > 0 && !is_seen {
             self.note_assumption(
                 ids,
                 &format!("32 ETH of effective balance for {}", plural(new.assumed, "new validator")),
@@ -275,8 +298,9 @@ impl Registry {
         }
         // A stated balance applies to the new validators, if any.
         let (each, beside) = if count == 0 { (each, 0) } else { (None, new.largest) };
-        let old = self.registered_ether(history, ids, each, beside).await?;
-        Ok(self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether)).await?)
+        let (old, old_unknown) = self.registered_ether(history, ids, each, beside).await?;
+        let unknown = new_unknown.or(old_unknown);
+        Ok(self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether), unknown).await?)
     }
 
     /// Lists `ways` and the other options for supplying validators' stake, except those already given or not

@@ -20,6 +20,8 @@ use crate::{Error, Result};
 
 const FULL: u64 = MIN_ETHER * GWEI_PER_ETHER;
 const ON_CHAIN: &str = "already on the beacon chain: the withdrawal address of the first deposit applies";
+const NO_ADDRESS: &str =
+    "nothing says where the stake must go: give --withdrawal with --deposit-data, or pass --waive withdrawal";
 
 /// The deposits that are to be made.
 #[derive(Debug, Clone)]
@@ -186,8 +188,12 @@ impl Deposits {
 }
 
 /// Checks the validators' withdrawal address on the beacon chain.
-pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &StakeViews, validators: &mut [Candidate]) {
+pub fn check_withdrawal(args: &Check, views: &StakeViews, validators: &mut [Candidate]) {
     for one in validators {
+        let Some(withdrawal) = args.withdrawal else {
+            one.record("withdrawal", (Answer::Unknown, NO_ADDRESS.to_owned()));
+            continue;
+        };
         let judge = |stake: &Stake| match stake
             .credentials()
             .map(|found| check_credentials(found, withdrawal, args))
@@ -201,7 +207,8 @@ pub fn check_withdrawal(withdrawal: Address, args: &Check, views: &StakeViews, v
         };
         let doubt = views.doubt(&one.operators).map(|why| (Answer::Unknown, why));
         let verdict = views.of(&one.public_key).map(judge).chain(doubt).max();
-        verdict.into_iter().for_each(|verdict| one.record("withdrawal", verdict));
+        let unseen = || (Answer::Unknown, "no source shows this validator: give --beacon-url".to_owned());
+        one.record("withdrawal", verdict.unwrap_or_else(unseen));
     }
 }
 

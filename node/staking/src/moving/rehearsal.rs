@@ -37,8 +37,9 @@ impl Mover<'_> {
         for id in items.iter().flat_map(|item| history.claim(&item.data.public_key).operators) {
             *freed.entry(id).or_default() += 1;
         }
-        let plan =
+        let mut plan =
             Plan::of(registry, &caller, &history, self.how.register.funding, (done, items), &freed).await?;
+        register::check_runways(registry, std::mem::take(&mut plan.outlooks), self.how.register).await?;
         caller.must_hold(&plan.deposits).await?;
         let bytes: usize = items.iter().map(|item| item.payload.shares_data.len()).sum();
         let gas =

@@ -4,9 +4,9 @@ use common::words::plural;
 use types::{Epoch, PublicKeyBytes, Slot};
 
 use super::silence::Silence;
-use super::{Holders, Mover};
+use super::{Holders, Moved, Mover};
 use crate::Result;
-use crate::branches::{Removals, SPLIT_RISK, low_participation};
+use crate::branches::{Removals, SPLIT_RISK, UNKNOWN_END, low_participation};
 use crate::live::describe_live;
 
 /// Any client misses a single attestation now and then, so one silent epoch proves little. Between operators
@@ -34,6 +34,8 @@ pub struct Wait<'a> {
     /// The validators' owners, now or at the start of this run.
     held: &'a Holders,
     is_leaving: bool,
+    /// This run made the removal, and so saw the validators attest until then.
+    has_removed: bool,
     silence: Silence,
     /// The epoch in which blocks were last checked.
     asked_in: Option<Epoch>,
@@ -47,9 +49,20 @@ impl<'a> Wait<'a> {
         mover: &'a Mover<'a>,
         keys: &'a [PublicKeyBytes],
         held: &'a Holders,
+        moved: &Moved,
         is_leaving: bool,
     ) -> Self {
-        Self { mover, keys, held, is_leaving, silence: Silence::default(), asked_in: None, release: None }
+        let has_removed = moved.removed.is_some();
+        Self {
+            mover,
+            keys,
+            held,
+            is_leaving,
+            has_removed,
+            silence: Silence::default(),
+            asked_in: None,
+            release: None,
+        }
     }
 
     /// Waits until the validators are removed and silent. On timeout, returns the unmet condition. A failing
@@ -133,6 +146,9 @@ impl<'a> Wait<'a> {
                 plural(missing, "more block")
             )));
         }
+        if is_active && self.is_end_unknown(&release) {
+            return Ok(Some(format!("{UNKNOWN_END}; {SPLIT_RISK}. --trust-removal accepts that risk")));
+        }
         if let Some(removals) = release.recent
             && let Some(why) = self.sign_of_a_split(removals.epoch, epoch, is_active).await?
         {
@@ -158,6 +174,11 @@ impl<'a> Wait<'a> {
             (None, None) => " (whether one of them is about to propose is not known)".to_owned(),
             (None, Some(_)) => String::new(),
         }
+    }
+
+    /// Whether nobody has seen the validators attest until their removal.
+    fn is_end_unknown(&self, release: &LastRemoval) -> bool {
+        !self.has_removed && release.recent.as_ref().is_some_and(|removals| removals.is_unknown)
     }
 
     fn silent_before(&self) -> Option<&String> {
@@ -208,7 +229,9 @@ impl<'a> Wait<'a> {
 
     /// The removal, or why there is none yet.
     async fn find_removal(&mut self) -> Result<Result<LastRemoval, String>> {
-        let (mover, known) = (self.mover, self.release.take());
+        let mover = self.mover;
+        // A beacon node that could not tell may be able to in the next slot.
+        let known = self.release.take().filter(|release| !self.is_end_unknown(release));
         for (holder, keys) in self.held {
             if !mover.registered_by(*holder, keys.last().map_or(&[], std::slice::from_ref)).await?.is_empty()
             {

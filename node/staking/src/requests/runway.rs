@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::Address;
 use api_client::{GWEI_PER_ETHER, MAX_ETHER, Stake, cluster_ether};
-use common::words::{listed, plural};
+use common::words::listed;
 use types::PublicKeyBytes;
 
 use super::fit::BeaconState;
 use super::{Request, RequestLimits, ether};
 use crate::Result;
 use crate::chain::history::History;
-use crate::chain::{ChainError, Proof, Registry, SHORT_RUNWAY_DAYS};
+use crate::chain::{ChainError, Outlook, Proof, Registry, Runway};
 
 const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
 
@@ -55,14 +55,15 @@ async fn stakes_of(registry: &Registry, state: &BeaconState, keys: &[PublicKeyBy
     Ok(stakes)
 }
 
-/// Reports the effect; fails if the target cluster's runway gets too short. `history`: see [`payer_history`].
+/// Returns the runway of the target's cluster, if it has one; fails if that gets too short. `history`: see
+/// [`payer_history`].
 pub(super) async fn check(
     registry: &Registry,
     state: &BeaconState,
     wanted: &[PublicKeyBytes],
     target: PublicKeyBytes,
     history: &History,
-) -> Result<()> {
+) -> Result<Option<Runway>> {
     let out = &registry.out;
     let (stake, validator) =
         state.validator(target).map_err(|why| ChainError::UnfitRequest { validator: target, why })?;
@@ -98,7 +99,7 @@ pub(super) async fn check(
         } else {
             out.note(format_args!("the target does not run on SSV, so no runway was checked"));
         }
-        return Ok(());
+        return Ok(None);
     };
     let (cluster, mut stakes) =
         (history.cluster(&ids), stakes_of(registry, state, &history.validators_of(&ids)).await?);
@@ -112,22 +113,18 @@ pub(super) async fn check(
         stake.consolidating_into = stake.consolidating_into.or(into.copied());
     }
     let after = registry.at_stake(&cluster, funds, cluster_ether(&stakes)).await?;
-    let (Some(now), Some(then)) = (registry.runway_days(&before), registry.runway_days(&after)) else {
-        return Ok(());
-    };
-    let change = format!("the runway of cluster {} goes from {now} to {}", listed(&ids), plural(then, "day"));
-    let lacking = after.asset.money(after.deposit_for(registry.blocks_in(SHORT_RUNWAY_DAYS)));
-    if state.limits.allow_short_runway || (lacking.units.is_zero() && !after.is_liquidated) {
-        out.warn(format_args!("{change} once the oracles have reported the consolidation"));
-        return Ok(());
-    }
-    Err(ChainError::ShortRunway(if after.is_liquidated {
-        format!(
+    let is_waived = state.limits.allow_short_runway;
+    if after.is_liquidated && !is_waived {
+        return Err(ChainError::ShortRunway(format!(
             "cluster {} is liquidated, so the target validator is offline: reactivate the cluster first",
             listed(&ids)
-        )
+        ))
+        .into());
+    }
+    let outlook = Outlook { funds: after, unknown: None };
+    Ok(Some(if after.burn_rate > before.burn_rate {
+        registry.must_leave_runway(&ids, outlook, is_waived).await?
     } else {
-        format!("{change}. Deposit at least {lacking} first, for a runway of {SHORT_RUNWAY_DAYS} days")
-    })
-    .into())
+        registry.report_runway(&ids, &outlook)
+    }))
 }

@@ -10,6 +10,7 @@ use std::path::Path;
 use crypto::keystore::{Kdf, ValidatorKeystore};
 use staking::{Error, Password, Selected, Signing, Staking, Wallet};
 use test_support::anvil::{KEYS, network_file};
+use test_support::beacon_chain::{BeaconChain, Config};
 
 use crate::world::{World, secret};
 
@@ -24,8 +25,10 @@ async fn the_example_splits_registers_and_checks_validators() {
     let (network, account) = (write("network.toml", &network_file(31337, 12)), write("account", KEYS[0]));
     let (rules, signer) =
         (staking::network(&network).unwrap(), || staking::read_account_key(Path::new(&account)).unwrap());
+    let beacon = BeaconChain::start(Config::new(31337, 12)).await;
     let mut arguments = vec![
         world.url.clone(),
+        beacon.url().to_owned(),
         network,
         account.clone(),
         "1,2,3,4".to_owned(),
@@ -58,6 +61,7 @@ async fn the_example_splits_registers_and_checks_validators() {
     assert!(matches!(again.downcast_ref(), Some(Error::AlreadyRegistered { .. })), "{again}");
     let (staking, signing) =
         (Staking::connect(&world.url, &rules).await.unwrap(), Signing::new(Wallet::Key(signer())));
+    let staking = staking.with_beacon_node(beacon.url()).await.unwrap();
     let first = [Selected { key: secret(1).public_key().to_bytes(), owner: None, item: None }];
     let removed = tokio::spawn(async move { staking.remove(&first, signing).await }).await.unwrap().unwrap();
     assert_eq!(removed.validators, [secret(1).public_key().to_bytes()]);

@@ -4,12 +4,13 @@ use alloy_primitives::U256;
 use contracts_abi::topic;
 use serde_json::json;
 use staking::chain::Proof;
-use staking::chain::bulk::Work;
 use staking::chain::history::History;
-use staking::{BatchOutcome, Funding, OperatorId, Outcome, Register, Selected, ShownCall, Signing, Wallet};
+use staking::{
+    BatchOutcome, Error, Funding, OperatorId, Outcome, Register, Risk, Selected, ShownCall, Signing, Wallet,
+};
 use test_support::anvil::CONTRACT;
 
-use crate::world::{World, account, secret, signing};
+use crate::world::{World, account, secret, signing, unwatched};
 
 const FOUR: [u64; 4] = [1, 2, 3, 4];
 
@@ -23,7 +24,7 @@ async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
 
     let staking = world.staking().await;
     let named = [Selected { key: secret(1).public_key().to_bytes(), owner: None, item: None }];
-    let remove = || staking.leave(Work::Remove, &named, Some(FOUR.map(OperatorId).to_vec()), signing(1));
+    let remove = || staking.remove_live(&named, signing(1));
     assert!(matches!(remove().await.unwrap().outcome, Some(Outcome::Sent { .. })));
     let unknown = remove().await.unwrap_err().to_string();
     assert!(unknown.contains("is not registered by"), "{unknown}");
@@ -60,10 +61,8 @@ async fn clusters_may_alternate_in_one_file() {
     let (shares, staking) = (keyshares::Keyshares::new(items, 0), world.staking().await);
 
     // The fourth validator is for a cluster that the first call changes.
-    let first = staking
-        .register(&shares, Register::new(Funding::Nothing), Signing::new(Wallet::Calldata))
-        .await
-        .unwrap();
+    let first =
+        staking.register(&shares, unwatched(Funding::Nothing), Signing::new(Wallet::Calldata)).await.unwrap();
     let sizes: Vec<_> = first.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
     assert_eq!((sizes, first.bulk.remaining), (vec![2, 1], 1));
     assert!(first.to_string().contains("1 validator remains"), "{first}");
@@ -80,7 +79,7 @@ async fn clusters_may_alternate_in_one_file() {
 }
 
 fn paying(wei: u64) -> Register {
-    Register::new(Funding::Amount(U256::from(wei).into()))
+    unwatched(Funding::Amount(U256::from(wei).into()))
 }
 
 /// The number of validators that were ever registered.
@@ -107,4 +106,22 @@ async fn shown_calls_do_what_sent_calls_do() {
     world.anvil.rpc.call("eth_sendTransaction", &json!([transaction]));
     world.anvil.rpc.call("evm_mine", &json!([]));
     assert_eq!(added(&world).await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_defaults_and_no_beacon_node_nothing_is_registered_or_removed() {
+    let world = World::with_operators(4).await;
+    let shares = world.split(&[1]).await;
+    let staking = world.staking().await;
+    let ways = || [signing(1), Signing::new(Wallet::Calldata)];
+    for signing in ways() {
+        let error = staking.register(&shares, Register::new(Funding::Days(365)), signing).await.unwrap_err();
+        assert!(matches!(error, Error::Unchecked { risk: Risk::SecondSigner, .. }), "{error}");
+    }
+    assert_eq!(added(&world).await, 0);
+    world.register(&shares).await;
+    for signing in ways() {
+        let error = staking.remove(&Selected::all(&shares), signing).await.unwrap_err();
+        assert!(matches!(error, Error::Unchecked { risk: Risk::NoSigner, .. }), "{error}");
+    }
 }

@@ -80,8 +80,16 @@ impl World {
     }
 
     pub async fn register(&self, shares: &Keyshares) -> ValidatorsRegistered {
-        self.staking().await.register(shares, Register::new(Funding::Nothing), signing(1)).await.unwrap()
+        self.staking().await.register(shares, unwatched(Funding::Nothing), signing(1)).await.unwrap()
     }
+}
+
+/// How to register where no beacon chain runs.
+pub fn unwatched(funding: Funding) -> Register {
+    let mut how = Register::new(funding);
+    how.allow_live = true;
+    how.allow_short_runway = true;
+    how
 }
 
 /// Sends from the `i`-th funded account.

@@ -159,6 +159,6 @@ export class Lab {
    */
   removeValidators(account, indices) {
     const { capstan, layout } = this.net;
-    return capstan.json("validator", "remove", "--public-key", indices.map(publicKeyHex).join(), ...senderArgs(layout.sender(account)));
+    return capstan.json("validator", "remove", "--public-key", indices.map(publicKeyHex).join(), "--allow-live", ...senderArgs(layout.sender(account)));
   }
 }

@@ -76,7 +76,7 @@ async function exit(net) {
   await asOwner(net, account, ["validator", "exit", ...key]);
   for (let epoch = AT.exit + 1; epoch <= EPOCHS.last; epoch++) {
     await untilMiddleOf(net, epoch);
-    if ((await net.beacon.validator(EXITING)).exitEpoch <= epoch) return asOwner(net, account, ["validator", "remove", ...key]);
+    if ((await net.beacon.validator(EXITING)).exitEpoch <= epoch) return asOwner(net, account, ["validator", "remove", ...key, "--beacon-url", net.layout.beaconUrl]);
   }
 }
 
@@ -92,7 +92,7 @@ async function move(net) {
 /** @param {Network} net */
 async function liquidate(net) {
   await untilMiddleOf(net, AT.liquidation);
-  await asOwner(net, LIQUIDATED.account, ["cluster", "liquidate", "--operators", LIQUIDATED.operators.join()]);
+  await asOwner(net, LIQUIDATED.account, ["cluster", "liquidate", "--operators", LIQUIDATED.operators.join(), "--allow-live"]);
 }
 
 /**

@@ -99,9 +99,16 @@ async function register(net) {
     return succeed(net, staker.account, ["validator", "register", "--keyshares", keyshares, "--days", String(DAYS), ...source]);
   };
   const beacon = ["--beacon-url", layout.beaconUrl];
-  const [said] = await Promise.all([pay(control), pay(growing, ...beacon), pay(asked, ...beacon), pay(deposited, "--deposit-data", depositData)]);
+  const refusal = await pay(control, "--allow-live").catch(String);
+  report.check("without a beacon node or deposit data, register refuses", refusal.includes("cannot check the runway"), refusal);
+  const [said] = await Promise.all([
+    pay(control, "--allow-live", "--allow-short-runway"),
+    pay(growing, ...beacon),
+    pay(asked, ...beacon),
+    pay(deposited, "--allow-live", "--deposit-data", depositData),
+  ]);
   const assumption = said.split("\n").find((line) => /assum/i.test(line) && line.includes("32 ETH"));
-  report.check("without a beacon node or deposit data, register says what it assumed", assumption !== undefined, assumption ?? said);
+  report.check("with that check waived, it says what it assumed", assumption !== undefined, assumption ?? said);
   const { runwayDays } = await booksOf(net, control);
   report.check("and the contract gives that cluster a year for now", isNear(runwayDays, DAYS), `${runwayDays.toFixed(2)} days`);
 }

@@ -106,7 +106,8 @@ export class Tour {
     const { net } = this;
     net.report.section("watching");
     const operators = net.plan.operators.map((id) => `--operator-api ${id}=${net.layout.apiUrl(id)}`).join(" ");
-    await this.#type(`capstan validator ready ${CONFIG} --keyshares keyshares.json --api-url ${this.api} ${operators}`, [0, 1, 3]);
+    // The validators of genesis have no withdrawal address.
+    await this.#type(`capstan validator ready ${CONFIG} --keyshares keyshares.json --waive withdrawal --api-url ${this.api} ${operators}`, [0, 1, 3]);
     const asked = ["status", "doctor", "validators", "duties", `duty ${net.slot - 3}`, `duty ${net.slot - 4} --role attester`, "rewards", "rewards --by block", "registry digest", "events --type validator.assigned"];
     for (const command of [...asked, "checkpoint write --out hoodi.checkpoint", "report --out report.tar"]) await this.#type(`capstan ${command} ${CONFIG}`);
     await this.#type("capstan checkpoint show hoodi.checkpoint");

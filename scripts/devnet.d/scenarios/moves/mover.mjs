@@ -118,7 +118,9 @@ export class Mover {
    */
   async #runOnce(executionUrl) {
     const { layout, program, slotMillis } = this.net;
-    const args = ["validator", "move", ...this.args, "--beacon-url", layout.beaconUrl, ...senderArgs({ ...layout.sender(this.account), executionUrl })];
+    // Lodestar forgets the epoch before a removal once that is final. A run that got as far as the registration has checked that epoch.
+    const checked = this.began.registering === undefined ? [] : ["--trust-removal"];
+    const args = ["validator", "move", ...this.args, ...checked, "--beacon-url", layout.beaconUrl, ...senderArgs({ ...layout.sender(this.account), executionUrl })];
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], timeout: RUN_DEADLINE_EPOCHS * SLOTS_PER_EPOCH * slotMillis });
     /** @type {{ child: ChildProcess, step?: string }} */
     const run = { child };

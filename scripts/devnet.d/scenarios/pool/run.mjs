@@ -151,7 +151,7 @@ export async function runPool(net) {
   await choose(pool);
   await split(pool);
   await claimReady(pool, "nothing is ready before the registration", { ready: "no", causes: /not registered/ });
-  await pool.round("register", { options: "--days 60", isOrdered: true });
+  await pool.round("register", { options: `--days 60 --beacon-url ${net.layout.beaconUrl}`, isOrdered: true });
   await within(net, "every operator knows the validators", 4, allOperators(({ ready, validators }) => ready && validators.known === clusterValidators(plan).length + VALIDATORS.length));
   await within(net, "the observer has looked for earlier deposits", 3, async () => {
     /** @type {{ validators: { on_beacon_chain: boolean | null }[] }} */
@@ -182,7 +182,8 @@ export async function runPool(net) {
   report.check("the pool's observer shows the first as ready", watched.validators[0]?.state === "ready", JSON.stringify(watched.validators));
   await pool.round("exit");
   await within(net, "they are exiting", 3, haveStatus(net, /exit/));
-  await pool.round("remove");
+  // Most of them still wait for their activation, which would take hours.
+  await pool.round("remove", { options: "--allow-live" });
   await within(net, "every operator has dropped its shares", 3, allOperators(({ validators }, id) => validators.mine === validatorsOf(plan, id).length));
   const left = (await pool.clusters()).map(({ validators }) => validators);
   report.check("the clusters are empty", left.every((count) => count === 0), left.join(" "));

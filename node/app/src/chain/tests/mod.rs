@@ -21,7 +21,7 @@ use super::args::{ChainArgs, FundingArgs, SendArgs};
 use super::rpc::Rpc;
 use super::sender::Sender;
 use crate::commands::operator_register::{self, OperatorRegisterArgs, OperatorRegistered};
-use crate::commands::validator_register::{self, ValidatorRegisterArgs, ValidatorsRegistered};
+use crate::commands::validator_register::{self, Overrides, ValidatorRegisterArgs, ValidatorsRegistered};
 use crate::commands::validator_split::{self, ValidatorSplitArgs, ValidatorsSplit};
 use crate::output::Output;
 
@@ -116,14 +116,14 @@ impl World {
             chain: self.chain(),
             key: Some(self.path(&name)),
             password_file: None,
-            fee: None,
+            fee: alloy_primitives::U256::ZERO.into(),
             private: false,
             send: self.signed_by(0),
         }
     }
 
     async fn register_operator(&self, i: usize) -> anyhow::Result<OperatorRegistered> {
-        operator_register::register(&self.operator_args(i), OUT).await
+        Ok(operator_register::register(&self.operator_args(i), OUT).await?.outcome)
     }
 
     /// Writes a keystore with the secret key of this number.
@@ -165,7 +165,8 @@ impl World {
             keyshares: self.path(file),
             funding: FundingArgs::default(),
             stake: Default::default(),
-            overrides: Default::default(),
+            // No beacon chain runs here.
+            overrides: Overrides { allow_live: true, ..Overrides::default() },
             rounds: Default::default(),
             trust_logs: false,
             trust_order: false,

@@ -153,14 +153,15 @@ async fn shares_of_another_owner_or_nonce_are_not_registered() {
 async fn a_call_that_is_only_shown_was_tried() {
     let world = World::with_operators(1).await;
     let mut args = world.operator_args(0);
-    args.fee = Some(alloy_primitives::U256::ZERO.into());
     args.send = SendArgs { calldata: true, ..SendArgs::default() };
-    let OperatorRegistered::Shown(again) = operator_register::register(&args, OUT).await.unwrap() else {
+    let OperatorRegistered::Shown(again) = operator_register::register(&args, OUT).await.unwrap().outcome
+    else {
         panic!("nothing is to be sent")
     };
     assert!(again.refused_now.is_some_and(|why| why.starts_with("OperatorAlreadyExists")));
     args.key = world.operator_args(1).key;
-    let OperatorRegistered::Shown(fresh) = operator_register::register(&args, OUT).await.unwrap() else {
+    let OperatorRegistered::Shown(fresh) = operator_register::register(&args, OUT).await.unwrap().outcome
+    else {
         panic!("nothing is to be sent")
     };
     assert_eq!(fresh.refused_now, None);

@@ -138,10 +138,10 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let mut args = world.operator_args(0);
     args.key = Some(world.path("encrypted.json"));
     args.password_file = Some(world.path("password"));
-    args.fee = Some(U256::from(500).into());
+    args.fee = U256::from(500).into();
     args.private = true;
     let done = operator_register::register(&args, OUT).await.unwrap();
-    assert!(matches!(done, OperatorRegistered::Sent { operator_id: 1, .. }));
+    assert!(matches!(done.outcome, OperatorRegistered::Sent { operator_id: 1, .. }));
     let ids = [OperatorId(1)];
     let history = History::read(&world.registry().await, Address::ZERO, &ids, Proof::Whole).await.unwrap();
     let found = history.operators(&world.registry().await, &ids).await.unwrap();

@@ -9,18 +9,20 @@ use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
 use serde_json::json;
-use staking::{Staking, TopUp};
+use staking::{Risk, Staking, TopUp};
 use types::OperatorId;
 
 use super::help;
-use crate::chain::args::{CallArgs, FundingArgs, call_and_print, committee, warn_if_unitless};
+use crate::chain::args::{CallArgs, FundingArgs, RunwayArgs, call_and_print, committee, warn_if_unitless};
 use crate::chain::history::History;
 use crate::chain::stake_args::StakeArgs;
 use crate::chain::{
-    Action, Added, Amount, Caller, ChainError, Funds, Money, NOT_MIGRATED, Proof, Registry, SHORT_RUNWAY_DAYS,
+    Action, Added, Amount, Caller, ChainError, Funds, Money, NOT_MIGRATED, Outlook, Proof, Registry, Runway,
 };
 use crate::exit::{Exit, reported};
 use crate::output::Output;
+
+const IF_LIVE: &str = "stop every other validator client that has their keys, and try again in two epochs";
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {
@@ -29,13 +31,13 @@ pub enum CallCommand {
     Withdraw(WithdrawArgs),
     /// Liquidate a cluster and collect its balance
     #[command(after_long_help = help::CLUSTER_LIQUIDATE)]
-    Liquidate(Target),
+    Liquidate(LiquidateArgs),
     /// Reactivate a liquidated cluster
     #[command(after_long_help = help::CLUSTER_REACTIVATE)]
-    Reactivate(PayArgs),
+    Reactivate(OpenArgs),
     /// Move a cluster from paying in SSV to paying in ETH
     #[command(after_long_help = help::CLUSTER_MIGRATE)]
-    Migrate(PayArgs),
+    Migrate(OpenArgs),
     /// Set the effective balance that a cluster is charged for
     #[command(after_long_help = help::CLUSTER_UPDATE_BALANCE)]
     UpdateBalance(UpdateArgs),
@@ -59,6 +61,31 @@ pub struct PayArgs {
     funding: FundingArgs,
     #[command(flatten)]
     stake: StakeArgs,
+    #[command(flatten)]
+    of: Target,
+}
+
+/// A call that starts to charge a cluster.
+#[derive(Debug, Args)]
+pub struct OpenArgs {
+    /// Restart a liquidated cluster without checking that its validators are silent. If another client signs
+    /// for them, they will be slashed
+    #[arg(long)]
+    allow_live: bool,
+    #[command(flatten)]
+    runway: RunwayArgs,
+    #[command(flatten)]
+    pay: PayArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct LiquidateArgs {
+    /// HTTP API of a beacon node, to check that the validators of your own cluster have exited
+    #[arg(long, value_name = "URL")]
+    beacon_url: Option<String>,
+    /// Liquidate your own cluster without that check: active validators go offline and are penalised
+    #[arg(long)]
+    allow_live: bool,
     #[command(flatten)]
     of: Target,
 }
@@ -88,9 +115,8 @@ pub struct WithdrawArgs {
     /// Withdraw the whole balance of a cluster without validators
     #[arg(long, group = "how_much")]
     all: bool,
-    /// Withdraw --amount even if the next oracle report would liquidate the cluster
-    #[arg(long)]
-    allow_short_runway: bool,
+    #[command(flatten)]
+    runway: RunwayArgs,
     #[command(flatten)]
     stake: StakeArgs,
     #[command(flatten)]
@@ -109,32 +135,19 @@ pub struct UpdateArgs {
     #[arg(long, value_name = "HASH,..", value_delimiter = ',')]
     proof: Vec<B256>,
     #[command(flatten)]
+    runway: RunwayArgs,
+    #[command(flatten)]
     of: Target,
 }
 
 pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
     let PayArgs { funding, stake, of } = &args.pay;
     let ids = committee(&of.operators)?;
-    let without_beacon = StakeArgs { beacon_url: None, ..stake.clone() };
-    let open =
-        async || anyhow::Ok(Staking::from(without_beacon.apply(of.call.chain.registry(out).await?).await?));
-    let (mut staking, mut stake_problem) = (open().await?, None);
-    // A fixed amount needs no beacon node, and a scheduled top-up must work when it is down.
-    let beacon_url = of.call.chain.beacon_url(stake.beacon_url.as_deref())?;
-    if let Some(url) = beacon_url.as_ref().filter(|_| funding.days.is_some()) {
-        staking = match staking.with_beacon_node(url).await {
-            Ok(staking) => staking,
-            Err(why) => {
-                stake_problem = Some(why.to_string());
-                open().await?
-            }
-        };
-    }
+    let staking = Staking::from(stake.open_for_call(&of.call.chain, out).await?);
     let mut how = TopUp::new(funding.funding());
     (how.owner, how.below_days, how.allow_liquidated) = (of.owner, args.below_days, args.allow_liquidated);
     match staking.top_up(&ids, how, of.call.send.signing(out)?).await {
-        Ok(mut done) => {
-            done.stake_problem = done.stake_problem.or(stake_problem);
+        Ok(done) => {
             out.result(&done, &done)?;
             let short =
                 |why| reported(Exit::Failed, format!("the runway may be shorter than calculated: {why}"));
@@ -152,39 +165,57 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
     }
 }
 
+impl CallCommand {
+    const fn target(&self) -> &Target {
+        match self {
+            Self::Reactivate(args) | Self::Migrate(args) => &args.pay.of,
+            Self::Withdraw(WithdrawArgs { of, .. })
+            | Self::UpdateBalance(UpdateArgs { of, .. })
+            | Self::Liquidate(LiquidateArgs { of, .. }) => of,
+        }
+    }
+
+    /// Opens the registry, with the sources that this call's checks need.
+    async fn open(&self, out: Output) -> anyhow::Result<Registry> {
+        let chain = &self.target().call.chain;
+        match self {
+            Self::Reactivate(args) | Self::Migrate(args) => args.pay.stake.open_for_call(chain, out).await,
+            Self::Withdraw(args) => args.stake.open_for_call(chain, out).await,
+            Self::Liquidate(args) if !args.allow_live => {
+                StakeArgs::of_beacon(args.beacon_url.as_deref()).open_for_call(chain, out).await
+            }
+            Self::Liquidate(_) | Self::UpdateBalance(_) => chain.registry(out).await,
+        }
+    }
+}
+
 pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
-    let (of, stake) = match command {
-        CallCommand::Reactivate(PayArgs { of, stake, .. })
-        | CallCommand::Migrate(PayArgs { of, stake, .. })
-        | CallCommand::Withdraw(WithdrawArgs { of, stake, .. }) => (of, Some(stake)),
-        CallCommand::UpdateBalance(UpdateArgs { of, .. }) | CallCommand::Liquidate(of) => (of, None),
-    };
+    let of = command.target();
     let ids = committee(&of.operators)?;
-    let mut registry = of.call.chain.registry(out).await?;
+    let registry = command.open(out).await?;
     if registry.generation == Generation::V1
         && matches!(command, CallCommand::Migrate(_) | CallCommand::UpdateBalance(_))
     {
         bail!("not supported by this network's registry contract (v1): the function requires v2");
-    }
-    if let Some(stake) = stake {
-        let beacon_url = of.call.chain.beacon_url(stake.beacon_url.as_deref())?;
-        registry = StakeArgs { beacon_url, ..stake.clone() }.apply(registry).await?;
     }
     let caller = Caller::open(&registry, of.call.send.signing(out)?, of.owner).await?;
     if let CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command {
         caller.must_not_repeat()?;
     }
     let owner = of.owner.unwrap_or(caller.account);
-    let counts_stake = match command {
-        CallCommand::Withdraw(args) => args.keep_days.is_some() || !args.allow_short_runway,
-        CallCommand::Reactivate(_) | CallCommand::Migrate(_) => true,
-        CallCommand::UpdateBalance(_) | CallCommand::Liquidate(_) => false,
-    };
-    let history = if counts_stake {
-        registry.await_beacon().await?;
-        History::read_for_costs(&registry, owner, &[], Some(&ids)).await?
-    } else {
-        History::read(&registry, owner, &[], Proof::None).await?
+    let history = match command {
+        CallCommand::Withdraw(args) if args.keep_days.is_some() || !args.runway.allow_short_runway => {
+            History::read_for_costs(&registry, owner, &[], Some(&ids)).await?
+        }
+        CallCommand::Liquidate(args) if owner == caller.account && !args.allow_live => {
+            History::read_for_validators(&registry, owner, &[], Some(&ids)).await?
+        }
+        CallCommand::Reactivate(_) | CallCommand::Migrate(_) => {
+            History::read_for_validators(&registry, owner, &[], Some(&ids)).await?
+        }
+        CallCommand::Withdraw(_) | CallCommand::Liquidate(_) | CallCommand::UpdateBalance(_) => {
+            History::read(&registry, owner, &[], Proof::None).await?
+        }
     };
     let cluster = history.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;
@@ -197,22 +228,25 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         cluster,
         funds,
     };
-    let mut action = match command {
-        CallCommand::Withdraw(args) => match subject.withdraw(args, out).await? {
-            Some(action) => action,
+    let (mut action, runway) = match command {
+        CallCommand::Withdraw(args) => match subject.withdraw(args).await? {
+            Some(checked) => checked,
             None => {
                 let nothing = json!({ "action": null, "from": caller.account });
                 return out.result(&nothing, "nothing to withdraw, so nothing was sent");
             }
         },
-        CallCommand::Liquidate(_) => subject.liquidate()?,
-        CallCommand::Reactivate(args) => subject.reactivate(&args.funding).await?,
-        CallCommand::Migrate(args) => subject.migrate(&args.funding).await?,
+        CallCommand::Liquidate(args) => (subject.liquidate(args).await?, None),
+        CallCommand::Reactivate(args) => subject.reactivate(args).await?,
+        CallCommand::Migrate(args) => subject.migrate(args).await?,
         CallCommand::UpdateBalance(args) => subject.update_balance(args).await?,
     };
     action.what = format!("cluster {} of {owner}: {}", listed(&ids), action.what);
-    call_and_print(caller, action, out).await
+    call_and_print(caller, action, runway, out).await
 }
+
+/// A call that has passed its checks, and the runway that it leaves.
+type Checked = (Action, Option<Runway>);
 
 /// An existing cluster and the caller changing it.
 struct ClusterCall<'a> {
@@ -232,9 +266,11 @@ impl ClusterCall<'_> {
     }
 
     /// Builds the call. `None` if `--keep-days` or `--all` finds nothing to take.
-    async fn withdraw(self, args: &WithdrawArgs, out: Output) -> anyhow::Result<Option<Action>> {
+    async fn withdraw(self, args: &WithdrawArgs) -> anyhow::Result<Option<Checked>> {
         self.caller.must_be(self.owner)?;
-        let funds = self.registry.outlook(self.history, self.ids).await?;
+        let is_waived = args.runway.allow_short_runway;
+        Risk::ShortRunway.rule_out(is_waived, self.registry.await_beacon()).await?;
+        let Outlook { funds, unknown } = self.registry.outlook(self.history, self.ids).await?;
         let Funds { asset, balance, .. } = funds;
         let needed = |days| Funds { balance: U256::ZERO, ..funds }.deposit_for(self.registry.blocks_in(days));
         let amount = match args.amount {
@@ -249,76 +285,76 @@ impl ClusterCall<'_> {
             "nothing left to withdraw: the cluster holds {}",
             asset.money(balance)
         );
-        let left = Funds { balance: balance.saturating_sub(amount.units), ..funds };
-        // Below the on-chain collateral, the contract itself reverts.
-        if !funds.is_liquidated && left.balance >= self.funds.collateral {
-            if left.is_liquidatable() && !args.allow_short_runway {
-                let why = format!(
-                    "only {} would remain, but the cluster's effective balance needs a collateral of {}. The next oracle \
-                     report would liquidate the cluster",
-                    asset.money(left.balance),
-                    asset.money(left.collateral)
-                );
-                return Err(ChainError::ShortRunway(why).into());
-            }
-            let is_short = |days: &u64| *days < SHORT_RUNWAY_DAYS.into();
-            if let Some(days) = self.registry.runway_days(&left).filter(is_short) {
-                out.note(format_args!(
-                    "warning: the remaining runway is {}. After that, anyone can liquidate the cluster",
-                    plural(days, "day")
-                ));
-            }
+        ensure!(amount.units <= balance, "insufficient balance: the cluster holds {}", asset.money(balance));
+        let action = Action::new(format!("withdraw {amount}"), cluster::withdraw(self.cluster, amount.units));
+        if funds.is_liquidated {
+            return Ok(Some((action, None)));
         }
-        Ok(Some(Action::new(format!("withdraw {amount}"), cluster::withdraw(self.cluster, amount.units))))
+        let funds = Funds { balance: balance.saturating_sub(amount.units), ..funds };
+        let runway = self.registry.must_leave_runway(self.ids, Outlook { funds, unknown }, is_waived).await?;
+        Ok(Some((action, Some(runway))))
     }
 
-    async fn update_balance(self, args: &UpdateArgs) -> anyhow::Result<Action> {
+    async fn update_balance(self, args: &UpdateArgs) -> anyhow::Result<Checked> {
         let ether = args.effective_balance;
-        let then = self.registry.at_stake(&self.cluster, self.funds, ether.into()).await?;
-        if !self.is_legacy() && then.is_liquidatable() {
-            self.caller.confirm(&format!(
-                "this may liquidate the cluster: it holds {}, and needs a collateral of {}",
-                then.asset.money(then.balance),
-                then.asset.money(then.collateral)
-            ))?;
+        let funds = self.registry.at_stake(&self.cluster, self.funds, ether.into()).await?;
+        // The contract liquidates a cluster that lacks its collateral after any report.
+        let is_risky = funds.burn_rate > self.funds.burn_rate || funds.is_liquidatable();
+        let mut runway = None;
+        if is_risky && !funds.is_liquidated && !self.is_legacy() {
+            let after = Outlook { funds, unknown: None };
+            runway =
+                Some(self.registry.must_leave_runway(self.ids, after, args.runway.allow_short_runway).await?);
         }
         let call = cluster::update_balance(self.owner, self.cluster, args.block, ether, &args.proof);
-        Ok(Action::new(format!("set the effective balance to {ether} ETH"), call))
+        Ok((Action::new(format!("set the effective balance to {ether} ETH"), call), runway))
     }
 
-    fn liquidate(self) -> anyhow::Result<Action> {
-        let count = self.cluster.cluster.validator_count;
-        self.caller.confirm(&format!(
-            "the operators stop signing for {}, which {} penalised while active",
-            plural(count, "validator"),
-            by_count(count, "is", "are")
-        ))?;
+    async fn liquidate(self, args: &LiquidateArgs) -> anyhow::Result<Action> {
+        if self.caller.account != self.owner {
+            let count = self.cluster.cluster.validator_count;
+            self.caller.confirm(&format!(
+                "the operators stop signing for {} of another owner, which {} penalised while active",
+                plural(count, "validator"),
+                by_count(count, "is", "are")
+            ))?;
+        } else if !self.funds.is_liquidated {
+            self.registry.must_have_exited(&self.history.validators_of(self.ids), args.allow_live).await?;
+        }
         let encode = if self.is_legacy() { cluster::liquidate_legacy } else { cluster::liquidate };
         Ok(Action::new("liquidate", encode(self.owner, self.cluster)))
     }
 
-    async fn reactivate(self, funding: &FundingArgs) -> anyhow::Result<Action> {
+    async fn reactivate(self, args: &OpenArgs) -> anyhow::Result<Checked> {
         ensure!(!self.is_legacy(), NOT_MIGRATED);
-        let amount = self.opening_deposit(funding).await?;
+        let (amount, runway) = self.check_opening(args).await?;
         let call = cluster::reactivate(self.registry.generation, self.cluster, amount.units);
-        Ok(Action::new(format!("reactivate with {amount}"), call).paying(amount.units))
+        Ok((Action::new(format!("reactivate with {amount}"), call).paying(amount.units), Some(runway)))
     }
 
-    async fn migrate(self, funding: &FundingArgs) -> anyhow::Result<Action> {
+    async fn migrate(self, args: &OpenArgs) -> anyhow::Result<Checked> {
         ensure!(self.is_legacy(), "IncorrectClusterVersion: the cluster already pays in ETH");
-        let amount = self.opening_deposit(funding).await?;
-        Ok(Action::new(format!("migrate to ETH with {amount}"), cluster::migrate(self.cluster, amount.units))
-            .paying(amount.units))
+        let (amount, runway) = self.check_opening(args).await?;
+        let call = cluster::migrate(self.cluster, amount.units);
+        Ok((Action::new(format!("migrate to ETH with {amount}"), call).paying(amount.units), Some(runway)))
     }
 
-    /// The deposit for reactivating or migrating a cluster.
-    async fn opening_deposit(&self, funding: &FundingArgs) -> anyhow::Result<Money> {
+    /// Checks a reactivation or a migration. Returns its deposit, and the runway that this buys.
+    async fn check_opening(&self, args: &OpenArgs) -> anyhow::Result<(Money, Runway)> {
+        let registry = self.registry;
         self.caller.must_be(self.owner)?;
-        let funds = self.registry.quote_cluster(self.history, self.ids, Added::Count(0)).await?.funds;
-        let amount = funding.deposit(self.registry, &funds)?;
-        if let Some(shortfall) = funds.shortfall(amount.units) {
+        if self.funds.is_liquidated {
+            let keys = self.history.validators_of(self.ids);
+            registry.must_be_silent(self.history, &keys, IF_LIVE, args.allow_live).await?;
+        }
+        let is_waived = args.runway.allow_short_runway;
+        Risk::ShortRunway.rule_out(is_waived, registry.await_beacon()).await?;
+        let outlook = registry.quote_cluster(self.history, self.ids, Added::Count(0)).await?.outlook;
+        let amount = args.pay.funding.deposit(registry, &outlook.funds)?;
+        if let Some(shortfall) = outlook.funds.shortfall(amount.units) {
             self.caller.refuse(staking::Error::WouldRevert(shortfall))?;
         }
-        Ok(amount)
+        let after = outlook.after_deposit(amount.units);
+        Ok((amount, registry.must_leave_runway(self.ids, after, is_waived).await?))
     }
 }

@@ -104,12 +104,13 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
             plural(count, "new validator")
         )));
     }
-    let Quote { funds, obstacle } = registry.quote_cluster(&history, &ids, added).await?;
+    let Quote { outlook, obstacle } = registry.quote_cluster(&history, &ids, added).await?;
+    let funds = outlook.unless_failed()?;
     let mut obstacles = registry.objections(args.owner, &ids.iter().map(|id| (*id, count)).collect()).await?;
     obstacles.extend(obstacle.map(str::to_owned));
-    let bad_keys =
-        terms.iter().filter(|one| !one.is_removed).filter_map(|one| history.operators(&[one.id]).err());
-    obstacles.extend(bad_keys.map(|error| error.to_string()));
+    for one in terms.iter().filter(|one| !one.is_removed) {
+        obstacles.extend(history.operators(&registry, &[one.id]).await.err().map(|error| error.to_string()));
+    }
     let list = OperatorList::of(&registry, &args.listener, &terms).await?;
     let money = |units| funds.asset.money(units);
     let checked = CheckResult {

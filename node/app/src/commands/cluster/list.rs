@@ -86,7 +86,7 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
         for ids in history.clusters() {
             let cluster = history.cluster(&ids);
             let charged = registry.funds(owner, &cluster).await?;
-            let funds = registry.outlook(&history, &ids).await?;
+            let funds = registry.outlook(&history, &ids).await?.unless_failed()?;
             let money = |units| funds.asset.money(units);
             clusters.push(ListedCluster {
                 owner,

@@ -22,6 +22,9 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::commands::examples;
 use crate::output::Output;
 
+/// An earlier deposit for a key, not the deposit data, decides where its stake goes.
+const BEFORE_DEPOSIT: &str = "Deposit only after a yes from: capstan validator ready --deposit-data deposit_data.json --withdrawal ...";
+
 /// `capstan dkg ...`
 #[derive(Debug, Subcommand)]
 pub enum DkgCommand {
@@ -150,9 +153,9 @@ impl Finished {
                  Otherwise register {register}"
             ),
             Kind::Resign if is_partial => {
-                "Deposit with this deposit_data.json. Register the key shares from only one of the two ceremonies.".to_owned()
+                format!("Register the key shares from only one of the two ceremonies.\n{BEFORE_DEPOSIT}")
             }
-            Kind::Init | Kind::Resign => format!("Register {register}"),
+            Kind::Init | Kind::Resign => format!("Register {register}\n{BEFORE_DEPOSIT}"),
         }
     }
 }
@@ -174,5 +177,8 @@ mod tests {
         assert!(done.next_step(Kind::Init, true).starts_with("Register it as"));
         assert!(done.next_step(Kind::Reshare, false).contains("validator move --keyshares keyshares.json"));
         assert!(!done.next_step(Kind::Resign, true).contains("validator register"));
+        for (kind, is_partial) in [(Kind::Init, false), (Kind::Resign, false), (Kind::Resign, true)] {
+            assert!(done.next_step(kind, is_partial).contains("validator ready --deposit-data"));
+        }
     }
 }

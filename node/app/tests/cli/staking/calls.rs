@@ -128,11 +128,10 @@ fn a_timer_pays_while_its_beacon_node_fails_and_tells_of_an_empty_cluster() {
 fn a_short_runway_and_a_forgotten_unit_are_told() {
     let chain = funded_for(40);
     let days = |count: u64| 5 * FEE * 7200 * count;
-    assert!(!chain.notes(&of_cluster(&format!("withdraw --amount {}", days(5)))).contains("warning"));
     assert!(
         chain
-            .notes(&of_cluster(&format!("withdraw --amount {}", days(10))))
-            .contains("the remaining runway is 24 days")
+            .notes(&of_cluster(&format!("withdraw --amount {}", days(15))))
+            .contains("the runway will be at most 25 days")
     );
     for call in ["deposit", "withdraw"] {
         assert!(chain.notes(&of_cluster(&format!("{call} --amount 5"))).contains("write 5eth"));
@@ -169,19 +168,17 @@ fn cluster_commands_count_the_stake_that_the_oracles_have_not_reported() {
     );
     let flags = ["is_liquidatable", "is_liquidatable_after_report"].map(|field| listed()[field].take());
     assert_eq!(flags, [false, true]);
-    let shown = report(1).replace("--signer-key-file owner", &format!("--calldata --owner {OWNER}"));
-    assert!(chain.notes(&shown).contains("may liquidate the cluster"));
 
     chain.ok(&seen(&of_cluster("deposit --days 50")));
     assert_eq!(listed()["runway_days"], 49);
-    chain.ok(&seen(&of_cluster("withdraw --keep-days 20")));
+    chain.ok(&seen(&of_cluster("withdraw --keep-days 20 --allow-short-runway")));
     assert_eq!(listed()["runway_days"], 19);
     let too_much = seen(&of_cluster(&format!("withdraw --amount {}", 64 * 5 * FEE * 7200 * 20)));
-    assert!(chain.ends(3, &too_much).to_string().contains("report would liquidate the cluster"));
+    assert!(chain.ends(3, &too_much).to_string().contains("the runway will be 0 days"));
     chain.ok(&format!("{too_much} --allow-short-runway"));
 
     chain.ok(&of_cluster("liquidate"));
-    chain.ok(&seen(&of_cluster("reactivate --days 10")));
+    chain.ok(&seen(&of_cluster("reactivate --days 10 --allow-live --allow-short-runway")));
     chain.ok(&report(1));
     assert_eq!(chain.cluster()["runway_days"], 9, "by the contract alone");
 }

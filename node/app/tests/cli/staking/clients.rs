@@ -72,6 +72,7 @@ fn a_lagging_head_does_not_hide_a_used_nonce() {
         chain.lagging(before, methods);
         chain.refused(&format!("{late} --signer-key-file owner"), "out of date");
         chain.refused(&format!("{late} --safe-batch safe"), "out of date");
+        chain.refused(&format!("{late} --calldata"), "out of date");
     }
     // A Safe's transaction count does not change with its calls.
     chain.rpc.call("anvil_setNonce", &json!([OWNER, "0x0"]));

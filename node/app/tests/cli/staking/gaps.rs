@@ -1,10 +1,8 @@
 //! What a client does not show may be there all the same. Consolidations are in `requests`, and removals
 //! before a checkpoint in `moving`.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
-use staking::{Funding, Register, Reporter, Selected, Signing, Staking, Wallet};
 use test_support::beacon_chain::{BeaconChain, Config, ETHER, credentials};
 use test_support::beacon_node::{PATH_SYNCING, report};
 use test_support::execution::proxy;
@@ -93,6 +91,7 @@ fn an_exit_is_refused_for_a_registration_that_nodes_ignore_but_not_for_a_missing
     let second = "--keyshares second --signer-key-file operator";
     chain.ok(&format!("validator register {second} --days 9 --ignore-other-owner"));
     chain.refused(&format!("validator exit {second}"), "had registered it first");
+    chain.refused("validator exit --keyshares second --calldata", "had registered it first");
     chain.ok(&format!("validator exit {second} --allow-ignored"));
 
     // With this client the second nonce looks wrong, and the next shares get one that is used.
@@ -145,56 +144,4 @@ fn a_beacon_node_that_stands_still_shows_no_absence() {
             "the beacon node cannot be used",
         );
     });
-}
-
-/// A person at a terminal, who presses Ctrl-C when that is offered.
-#[derive(Default)]
-struct Watcher(tokio::sync::Notify);
-
-impl Reporter for Watcher {
-    fn note(&self, text: std::fmt::Arguments<'_>) {
-        if text.to_string().contains("Ctrl-C") {
-            self.0.notify_one();
-        }
-    }
-
-    fn draws_progress(&self) -> bool {
-        true
-    }
-}
-
-impl Watcher {
-    /// Whether the work was stopped before its end.
-    fn stops<T>(&self, work: impl Future<Output = staking::Result<T>> + Send) -> bool {
-        let reads = async {
-            self.0.notified().await;
-            tokio::time::sleep(Duration::from_millis(300)).await;
-        };
-        background(async {
-            tokio::select! {
-                done = work => done.map(|_| false).unwrap(),
-                () = reads => true,
-            }
-        })
-    }
-}
-
-#[test]
-fn without_a_beacon_node_a_person_has_time_to_stop_a_registration_and_a_removal() {
-    let (chain, watcher) = (Chain::start(&[]), Arc::new(Watcher::default()));
-    chain.keyshares("keys", &[FOUR]);
-    let shares = Keyshares::read(&chain.place.path("keys")).unwrap();
-    let rules = types::NetworkRules::from_toml(&network_file(31337, 12)).unwrap();
-    let signing =
-        || Signing::new(Wallet::Key(staking::read_account_key(&chain.place.path("owner")).unwrap()));
-    let staking = background(Box::pin(Staking::connect(&chain.url, &rules))).unwrap();
-    let staking = staking.with_reporter(Arc::<Watcher>::clone(&watcher));
-    let (mut how, before) = (Register::new(Funding::Days(9)), chain.block());
-    assert!(watcher.stops(Box::pin(staking.register(&shares, how, signing()))));
-    how.allow_live = true;
-    assert!(!watcher.stops(Box::pin(staking.register(&shares, how, signing()))));
-    assert!(watcher.stops(Box::pin(staking.remove(&Selected::all(&shares), signing()))));
-    assert_eq!(chain.block(), before + 1);
-    let notes = chain.notes(&format!("validator remove --keyshares keys {BY_OWNER}"));
-    assert!(notes.contains("warning: a removed validator") && !notes.contains("Ctrl-C"), "{notes}");
 }

@@ -17,6 +17,7 @@ mod ready;
 mod released;
 mod requests;
 mod stake;
+mod unchecked;
 mod unusual_keys;
 
 use std::io::{BufRead, BufReader};
@@ -65,13 +66,15 @@ struct Chain {
     place: Place,
     /// How often a command is run again that could not use its beacon node.
     reruns: usize,
+    /// Whether a command that names no beacon node waives the checks that need one.
+    waives: bool,
 }
 
 impl Chain {
     fn start(arguments: &[&str]) -> Self {
         let anvil = Anvil::with_registry(arguments);
         let (url, rpc) = (anvil.url.clone(), anvil.rpc);
-        let chain = Self { anvil, url, rpc, place: Place::new(), reruns: 0 };
+        let chain = Self { anvil, url, rpc, place: Place::new(), reruns: 0, waives: true };
         chain.set("setAccounting(bool)", 1);
         chain.set("updateNetworkFee(uint256)", FEE);
         chain.set("updateLiquidationThresholdPeriod(uint64)", THRESHOLD_BLOCKS);
@@ -120,7 +123,8 @@ impl Chain {
     }
 
     fn command(&self, words: &str) -> std::process::Command {
-        let line = format!("{words} --network network.toml --execution-url {} --json", self.url);
+        let waivers = if self.waives { waivers(words) } else { String::new() };
+        let line = format!("{words} {waivers} --network network.toml --execution-url {} --json", self.url);
         self.place.command(&line.split_whitespace().collect::<Vec<_>>())
     }
 
@@ -188,6 +192,21 @@ impl Chain {
         };
         Keyshares::new((0..).zip(committees).map(item).collect(), 0).write(&self.place.path(name)).unwrap();
     }
+}
+
+/// The flags with which a command runs where there is no beacon chain.
+fn waivers(words: &str) -> String {
+    let command: Vec<_> = words.split_whitespace().take(2).collect();
+    let flags: &[&str] = match command[..] {
+        _ if words.contains("--beacon-url") => &[],
+        ["validator", "register"] | ["cluster", "reactivate" | "migrate"] => {
+            &["--allow-live", "--allow-short-runway"]
+        }
+        ["validator" | "operator", "remove"] | ["cluster", "liquidate"] => &["--allow-live"],
+        ["cluster", "withdraw" | "update-balance"] => &["--allow-short-runway"],
+        _ => &[],
+    };
+    Vec::from_iter(flags.iter().copied().filter(|flag| !words.contains(flag))).join(" ")
 }
 
 /// The key of the n-th validator.

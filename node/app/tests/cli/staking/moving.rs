@@ -101,6 +101,16 @@ impl World {
         self.beacon.change(key(0), |one| one.live = 0..1);
     }
 
+    /// As [`Self::turn_back`], and the blocks show that every validator attested until then.
+    fn turn_back_at_work(&self) {
+        let before = self.beacon.config.epoch();
+        self.turn_back();
+        // An epoch may begin meanwhile.
+        for epoch in [before - 4, before - 3] {
+            self.rewards(epoch, &[]);
+        }
+    }
+
     /// The next blocks are made three epochs ago.
     fn turn_back(&self) {
         let config = self.beacon.config;
@@ -170,12 +180,7 @@ fn a_key_is_held_by_the_first_owner_that_has_its_signature() {
     let second = "validator register --keyshares second --amount 1eth --signer-key-file heir";
     world.chain.refused(second, "registered by another owner");
     world.chain.ok(&format!("{second} --ignore-other-owner"));
-    assert!(
-        world
-            .chain
-            .notes("validator remove --keyshares keys --signer-key-file owner")
-            .contains("warning: a removed validator")
-    );
+    world.chain.ok("validator remove --keyshares keys --signer-key-file owner");
     world.chain.refused(second, "so nodes ignore it");
     expect(&world.chain, 1, "validator ready --keyshares second", "so nodes ignore it");
 }
@@ -220,6 +225,8 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
     let words = |more: &str| world.with(&format!("move --keyshares new {more} --signer-key-file owner"));
     world.split("new", OWNER, 1, OTHER);
     world.chain.refused(&words(""), "InsufficientBalance");
+    let told = world.chain.ends(3, &words("--days 29")).to_string();
+    assert!(told.contains("the runway will be 29 days"), "{told}");
     world.chain.refused(&words("--amount 99999eth"), "insufficient funds");
     world.chain.ok("operator private --id 5 --signer-key-file operator");
     world.chain.refused(&words("--days 30"), "has not whitelisted");
@@ -240,7 +247,7 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
 fn a_move_to_other_operators_goes_on_where_it_stopped() {
     let (world, words) = (World::registered(), "move --keyshares new --days 30 --signer-key-file owner");
     world.split("new", OWNER, 1, OTHER);
-    world.turn_back();
+    world.turn_back_at_work();
     world.waits(words, "attested recently");
     world.silence();
     world.waits(words, "to process the removal");
@@ -328,7 +335,7 @@ fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
     world.waits(words, "the chain is not justifying");
     world.chain.refused(&register, "the chain is not justifying");
     let world = world.justifying(1);
-    assert!(!world.chain.notes(&format!("{} --max-epochs 0", world.with(words))).contains("cannot tell"));
+    world.chain.ok(&format!("{} --max-epochs 0", world.with(words)));
     assert_eq!(world.changes(), [Some(OWNER), None, Some(OWNER)]);
 }
 
@@ -353,7 +360,7 @@ fn a_move_out_ends_only_when_the_operators_have_stopped() {
     let (world, words) = (World::start(), "move --out --keyshares keys --signer-key-file owner");
     world.chain.refused(&world.with(words), "is not registered");
     world.chain.ok(REGISTER);
-    world.turn_back();
+    world.turn_back_at_work();
     world.waits(words, "attested recently");
     assert_eq!(world.changes(), [Some(OWNER), None]);
     world.silence();
@@ -368,12 +375,6 @@ fn a_validator_that_is_not_active_yet_cannot_be_seen_to_be_silent() {
     let (world, words) = (World::start(), "move --keyshares keys --days 30 --signer-key-file owner");
     world.beacon.change(key(0), |one| (one.status, one.activation_epoch) = ("pending_queued", FAR_FUTURE));
     world.chain.refused(&world.with(words), "--allow-pending");
-    assert!(
-        world
-            .chain
-            .notes(&world.with("register --keyshares keys --days 30 --calldata"))
-            .contains("the validators will be slashed")
-    );
     world.chain.ok(&format!("{} --allow-pending", world.with(words)));
 }
 

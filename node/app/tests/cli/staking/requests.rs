@@ -229,11 +229,11 @@ fn a_consolidation_does_not_lead_its_cluster_into_liquidation() {
     let consolidate =
         |source| layers.line(&format!("request consolidation --target {} {BY_KEY}", key(0)), &[source]);
     let notes = chain.notes(&consolidate(1));
-    assert!(notes.contains("goes from 365 to 36 days") && notes.contains("the stake goes to"), "{notes}");
+    assert!(notes.contains("the runway will be 36 days") && notes.contains("the stake goes to"), "{notes}");
 
     // The first request is still in the contract, and counts.
     let told = chain.ends(3, &consolidate(2)).to_string();
-    assert!(told.contains("to 5 days. Deposit at least"), "{told}");
+    assert!(told.contains("will be 5 days, and needs"), "{told}");
     let notes = chain.notes(&format!("{} --allow-short-runway", consolidate(2)));
     assert!(notes.contains("the target would hold 2080 ETH"), "{notes}");
     assert_eq!(layers.take(CONSOLIDATIONS).len(), 2);
@@ -250,9 +250,9 @@ fn a_clusters_runway_counts_all_its_targets_whoever_owns_it() {
         layers
             .line(&format!("request consolidation --target {} --signer-key-file operator", key(n)), &[n + 2])
     };
-    assert!(chain.notes(&consolidate(0)).contains("to 50 days"));
+    assert!(chain.notes(&consolidate(0)).contains("will be 50 days"));
     let told = chain.ends(3, &consolidate(1)).to_string();
-    assert!(told.contains("to 26 days"), "{told}");
+    assert!(told.contains("will be 26 days"), "{told}");
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn a_consolidation_finds_its_cluster_through_a_gap_in_the_logs() {
         let words = format!("request consolidation --target {} --signer-key-file {signer}", key(0));
         let consolidate = layers.line(&words, &[1]);
         let told = layers.chain.ends(3, &consolidate).to_string();
-        assert!(told.contains("to 5 days. Deposit at least"), "{told}");
+        assert!(told.contains("will be 5 days, and needs"), "{told}");
         assert!(layers.slot(CONSOLIDATIONS, 3).is_zero());
         let notes = layers.chain.notes(&format!("{consolidate} --trust-logs"));
         assert!(notes.contains("unverified logs") && !notes.contains("does not run on SSV"), "{notes}");

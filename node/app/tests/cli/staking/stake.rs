@@ -12,6 +12,8 @@ use super::*;
 
 /// No operator's node is asked here.
 const READY: &str = "validator ready --keyshares keys --waive operator_heard,operator_synced,operator_share";
+/// For questions that name no withdrawal address.
+const ANY_ADDRESS: &str = "--waive withdrawal";
 
 pub(super) fn key(n: u64) -> PublicKeyBytes {
     secret(n).public_key().to_bytes()
@@ -23,7 +25,7 @@ fn registered() -> (Chain, BeaconChain, String) {
     let (chain, beacon) = (Chain::start(&[]), background(BeaconChain::start(Config::new(31337, 12))));
     chain.keyshares("keys", &[FOUR]);
     let notes = chain.notes("validator register --keyshares keys --days 365 --signer-key-file owner");
-    assert!(notes.contains("assuming 32 ETH") && notes.contains("the validators will be slashed"), "{notes}");
+    assert!(notes.contains("assuming 32 ETH"), "{notes}");
     let ready = format!("{READY} --beacon-url {}", beacon.url());
     (chain, beacon, ready)
 }
@@ -82,7 +84,8 @@ fn a_large_validator_is_funded_for_a_year_by_each_source() {
 fn what_will_be_charged_counts_before_the_oracles_report_it() {
     let (chain, beacon, ready) = registered();
     expect(&chain, 3, READY, "unknown effective balance");
-    chain.ok(&format!("{READY} --effective-balance 32"));
+    let ready = format!("{ready} {ANY_ADDRESS}");
+    chain.ok(&format!("{READY} {ANY_ADDRESS} --effective-balance 32"));
     chain.ok(&ready);
     expect(
         &chain,
@@ -175,7 +178,7 @@ fn a_deposit_must_stake_all_of_its_ether_for_the_right_address() {
     expect(&chain, 1, &with(1, Address::ZERO, 32), "zero address");
     expect(&chain, 1, &format!("{ready} --fee-recipient {OPERATOR}"), "block rewards go to 0x7099");
     chain.ok(&format!("account fee-recipient --recipient {OPERATOR} --signer-key-file owner"));
-    chain.ok(&format!("{ready} --fee-recipient {OPERATOR}"));
+    chain.ok(&format!("{ready} {ANY_ADDRESS} --fee-recipient {OPERATOR}"));
 }
 
 #[test]

@@ -15,7 +15,7 @@ use types::{OperatorId, PublicKeyBytes};
 use super::judge::Harm;
 use super::nodes::COMMITTEES;
 use super::world::{Lot, STRANGER, World};
-use crate::staking::{OWNER, secret};
+use crate::staking::{OWNER, secret, waivers};
 use crate::support::Ended;
 
 /// The file of deposit data that was written last.
@@ -103,6 +103,9 @@ impl World {
         let Ok(shares) = split else { return note("split", &split) };
         let mut how = Register::new(Funding::Days(1 + u32::from(rng.byte() % 12)));
         how.ignore_other_owner = rng.one_in(2);
+        // `ready` must stand up to an owner who waives checks.
+        how.allow_live = !is_informed;
+        how.allow_short_runway = true;
         let outcome = staking.register(&shares.keyshares, how, signing()).await;
         note(&format!("register lot {place}, informed: {is_informed}, {how:?}"), &outcome);
         self.lots[place].shares = Some(shares.keyshares);
@@ -127,9 +130,8 @@ impl World {
         lot.shares.as_ref().map_or_else(|| lot.keys().into_iter().map(by_key).collect(), Selected::all)
     }
 
-    /// Without a beacon node, which would keep active validators.
     pub async fn remove(&self, lot: usize) {
-        let outcome = self.connect(false).await.remove(&self.selected(lot), signing()).await;
+        let outcome = self.connect(false).await.remove_live(&self.selected(lot), signing()).await;
         note(&format!("remove lot {lot}"), &outcome);
     }
 
@@ -140,7 +142,8 @@ impl World {
             format!("cluster {command} {days} --operators {}", common::words::listed(&lot.operators));
         if is_informed {
             self.write_deposits(lot, Payment { ether: lot.stake, kind: lot.kind, to: OWNER });
-            words += &format!(" --beacon-url {} --deposit-data {DEPOSITS}", self.beacon.url());
+            words +=
+                &format!(" {} --beacon-url {} --deposit-data {DEPOSITS}", waivers(&words), self.beacon.url());
         }
         let ended =
             Ended::of(self.chain.command(&format!("{words} --signer-key-file owner")).output().unwrap());

@@ -1,7 +1,6 @@
 //! Moves from a checkpoint. It does not say when a validator was removed, or whether it ran until then.
 
 use super::*;
-use crate::staking::checkpoints::has;
 
 const MOVE: &str = "move --keyshares new --days 30 --signer-key-file owner";
 
@@ -27,7 +26,8 @@ fn a_move_goes_on_from_a_checkpoint_before_its_removal_and_from_one_after_it() {
     world.rewards(world.beacon.config.epoch() - 2, &[0]);
     world.waits(&after, "to process the removal");
     world.mine();
-    has(world.chain.notes(&format!("{} --max-epochs 0", world.with(&after))), "has pruned that event");
+    world.waits(&after, "it is not known whether the validators attested until their removal");
+    world.chain.ok(&format!("{} --max-epochs 0 --trust-removal", world.with(&after)));
     assert_eq!(world.changes(), [Some(OWNER), None, Some(OWNER)]);
 }
 
