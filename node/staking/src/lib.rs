@@ -99,8 +99,7 @@ impl Staking {
 
     /// Takes nonces, clusters, registrations and operators from a checkpoint, and reads only later events.
     /// That takes seconds, and works with a client that has pruned old receipts. The contract confirms
-    /// clusters and registrations. Nonces and operator keys are trusted, and a false key would give a share
-    /// to an attacker.
+    /// clusters, registrations and operators' keys. Nonces are trusted, and a false one loses a registration.
     #[must_use]
     pub fn with_checkpoint(self, sources: Sources) -> Self {
         self.registry.with_checkpoint(sources).into()
