@@ -55,6 +55,7 @@ fn safety() -> Safety {
                 owner: "0x0a".to_owned(),
                 slashed: vec!["0x07".to_owned()],
                 validators: 3,
+                until_epoch: None,
             }],
             unconfirmed: vec!["0x08".to_owned()],
         },
