@@ -3,10 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api::{Cause, Counters, Disk, NodeView, Status, Validator, ViewError};
+use api::{
+    Amounts, BeaconNode, BeaconRequests, Cause, Cluster, CommitteeLoss, Counters, Disk, NodeView, Payloads,
+    Score, Status, StepLoss, Sums, Validator, ViewError,
+};
 use health::committee::{Committee, Committees, Health, State};
 use journal::DutyRecord;
-use types::{CommitteeId, OperatorId, Slot};
+use types::timings::Timings;
+use types::{CommitteeId, Epoch, OperatorId, RunnerRole, Slot};
 
 use super::{get, serve, start};
 
@@ -20,20 +24,68 @@ Those that start with `ssv_` have the Go node's names.
 
 ";
 
-/// The names of a metric's labels in a scrape, without that of a histogram's buckets.
-fn labels<'a>(scrape: &'a str, name: &str) -> BTreeSet<&'a str> {
-    let rows = scrape.lines().filter_map(|line| line.strip_prefix(name)?.split_once('{'));
-    let own = rows.filter(|(ending, _)| ["", "_total", "_sum"].contains(ending));
-    own.flat_map(|(_, pairs)| pairs.split("\",")).filter_map(|pair| Some(pair.split_once('=')?.0)).collect()
+/// The labels of the metrics that have no series in these scrapes.
+const WITHOUT_SERIES: [(&str, &[&str]); 10] = [
+    ("capstan_events_backlog", &["subscriber"]),
+    ("capstan_events_dead_letters", &["subscriber"]),
+    ("capstan_events_delivered", &["subscriber"]),
+    ("capstan_events_left_out", &["subscriber"]),
+    ("capstan_operator_participation_percent", &["operator"]),
+    ("capstan_recent_wrong_blocks", &["flaw", "leader", "signed"]),
+    ("capstan_validator_slashed", &["validator"]),
+    ("ssv_duty_scheduler_slot_ticker_delay_duration_seconds", &["ssv_runner_role"]),
+    ("ssv_runner_post_consensus_duration_seconds", &["ssv_runner_role", "ssv_validator_duty_round"]),
+    ("ssv_runner_pre_consensus_duration_seconds", &["ssv_runner_role", "ssv_validator_duty_round"]),
+];
+
+/// The names of a metric's labels, without that of a histogram's buckets; `None` if they are not known.
+fn labels<'a>(scrape: &'a str, name: &str) -> Option<BTreeSet<&'a str>> {
+    let rows = scrape.lines().filter_map(|line| line.strip_prefix(name)?.split_once(['{', ' ']));
+    let own: Vec<_> = rows.filter(|(ending, _)| ["", "_total", "_sum"].contains(ending)).collect();
+    if own.is_empty() {
+        let (_, labels) = WITHOUT_SERIES.iter().find(|(listed, _)| *listed == name)?;
+        return Some(labels.iter().copied().collect());
+    }
+    let pairs = own.into_iter().flat_map(|(_, pairs)| pairs.split("\","));
+    Some(pairs.filter_map(|pair| Some(pair.split_once('=')?.0)).collect())
 }
 
-/// Has the series that a node only has while something is wrong: two committees lack the same operator.
+/// Has the series that the usual node of these tests lacks. Two committees lack the same operator.
 struct Ailing;
 
 impl NodeView for Ailing {
     async fn status(&self) -> Status {
         let disk = Disk { free_bytes: Some(1), total_bytes: Some(2), ..Disk::default() };
-        Status { causes: vec![Cause::default()], disks: vec![disk], ..Status::default() }
+        let mut score = Score::default();
+        score.day.steps.push(StepLoss::default());
+        score.day.committees.push(CommitteeLoss::default());
+        let mut status = Status {
+            causes: vec![Cause::default()],
+            disks: vec![disk],
+            score: Some(score),
+            ..Status::default()
+        };
+        status.beacon.nodes.push(BeaconNode { optimistic: Some(false), ..BeaconNode::default() });
+        status
+    }
+
+    fn clusters(&self) -> Vec<Cluster> {
+        vec![Cluster {
+            runway_days: Some(1),
+            effective_balance: Some(32),
+            expected_effective_balance: Some(64),
+            ..Cluster::default()
+        }]
+    }
+
+    fn newest_rewards(&self) -> Option<(Epoch, Sums)> {
+        let gwei = Amounts {
+            lost_by_cause: [("no_record".to_owned(), 1)].into(),
+            lost_by_operator: [(1, 1)].into(),
+            missed_payloads_by_cause: [("no_record".to_owned(), Payloads::of_one(Some(1)))].into(),
+            ..Amounts::default()
+        };
+        Some((Epoch(1), Sums::of_one(Some(gwei))))
     }
 
     fn validators(&self) -> Vec<Validator> {
@@ -63,7 +115,22 @@ impl NodeView for Ailing {
     }
 
     async fn counters(&self) -> Counters {
-        Counters { parted: [("no_gossip", 1)].into(), ..Counters::default() }
+        let one = || [("any", 1)].into();
+        Counters {
+            connected: one(),
+            disconnected: one(),
+            refused: one(),
+            parted: one(),
+            records_skipped: one(),
+            accepted: [(RunnerRole::Committee, 1)].into(),
+            ignored: one(),
+            rejected: one(),
+            beacon_requests: vec![BeaconRequests { failure: Some(500), ..BeaconRequests::default() }],
+            execution_requests: [("any", Timings::default())].into(),
+            events_applied: one(),
+            refused_requests: one(),
+            ..Counters::default()
+        }
     }
 }
 
@@ -81,10 +148,12 @@ async fn the_page_of_metrics_is_the_one_of_a_scrape_and_has_all_that_alerts_read
             "histogram" => ("", " (histogram)"),
             _ => ("", ""),
         };
-        let labels: Vec<_> = labels(&text, name).iter().map(|label| format!("`{label}`")).collect();
+        let labels: Vec<_> = labels(&text, name).iter().flatten().map(|label| format!("`{label}`")).collect();
         let by = if labels.is_empty() { String::new() } else { format!(" by {}", labels.join(", ")) };
         format!("* `{name}{ending}`{note}{by}: {}\n", help[name])
     };
+    let unknown: Vec<_> = help.keys().filter(|name| labels(&text, name).is_none()).collect();
+    assert!(unknown.is_empty(), "no series, so the labels are not known: {unknown:?}");
     let page = HEAD.to_owned() + &of("# TYPE ").into_iter().map(line).collect::<String>();
     if std::env::var_os("UPDATE_REFERENCES").is_some() {
         std::fs::write(FILE, &page).unwrap();
