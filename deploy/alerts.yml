@@ -11,7 +11,7 @@ groups:
           label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(
             capstan_cause{urgency="page", is_root="true"},
             "part", "$1", "fault", "(.*)"),
-            "part", "$1", "code", "(disk_full|history_failed|journal_failed|subnet_deaf|validator_slashed|slashing_brake)"),
+            "part", "$1", "code", "(disk_full|history_failed|journal_failed|subnet_deaf|validator_slashed|slashing_brake|second_signer)"),
             "part", "registry", "code", "registry_too_old|chain_halted|no_new_blocks"),
             "part", "clock", "code", "clock_.*|silent_until"),
             "part", "peers", "code", "no_peers|duplicate_check_inconclusive"),
@@ -177,7 +177,7 @@ groups:
         expr: >-
           capstan:paging_part{
             part!~"disk_full|history_failed|journal_failed|clock|execution_client|beacon_node|registry|signer|peers|subnet_deaf",
-            part!~"standby|committee|validator_slashed|slashing_brake"
+            part!~"standby|committee|validator_slashed|slashing_brake|second_signer"
           }
           or capstan:paging_part{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
           or capstan:paging_part{part="committee"} and on (instance, job) capstan_cause{code="no_committee_works", is_obstacle="true"}
@@ -296,6 +296,18 @@ groups:
           code: slashing_brake
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanslashingbrakeengaged'
 
+      - alert: CapstanSecondSigner
+        expr: capstan:paging_part{part="second_signer"}
+        for: 1m
+        # After a restart the node needs three epochs to be sure again.
+        keep_firing_for: 25m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} holds validators that somebody else signs for"
+          description: "`capstan validators` names them. Have the owner stop the other client, or remove them."
+          code: second_signer
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansecondsigner'
+
       # The nodes whose failures have had their page, until these have left the windows of the rules below.
       - record: capstan:failures_explained
         expr: group by (instance, job) (max_over_time(ALERTS{alertstate="firing", stops="duties"}[15m]))
@@ -340,11 +352,11 @@ groups:
           description: "Search the log for `proposal lost`; `capstan duty SLOT` shows when it was submitted. Look at the relay and the beacon node."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposallost'
 
-      # Registrations and preferences are sent again, and have alerts of their own. So do the brake and dead committees.
+      # Registrations and preferences are sent again, and have alerts of their own. So do the brake, a second signer and dead committees.
       - record: capstan:failed_duties:ratio15m
         expr: >-
-          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m]))
+          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", dead_committee="", reason!~"slashing_brake|doppelganger", role!~"validator_registration|proposer_preferences"}[15m]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", dead_committee="", reason!~"slashing_brake|doppelganger", role!~"validator_registration|proposer_preferences"}[15m]))
 
       # A committee's first failures come before the node knows that it is dead. That does not excuse what failed an hour ago too.
       - alert: CapstanDutiesFail

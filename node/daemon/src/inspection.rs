@@ -17,7 +17,7 @@ use registry::{
 use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
-use types::{ChainRules, NetworkRules, OperatorId, PublicKeyBytes};
+use types::{ChainRules, Epoch, NetworkRules, OperatorId, PublicKeyBytes};
 use vault::{HistoryError, SlashingPause, Vault, interchange};
 
 use crate::config::NodeConfig;
@@ -64,7 +64,7 @@ pub struct Stored {
     pub signing: BTreeSet<PublicKeyBytes>,
     /// Our other unliquidated validators; the fault is `None` where only the remote signer can determine it.
     pub not_signing: Vec<(PublicKeyBytes, Option<ShareFault>)>,
-    /// How many of `signing` the slashing brake stops.
+    /// How many of `signing` the slashing brake stops until its release.
     pub braked: usize,
     /// The checkpoint that it rests on.
     pub checkpoint: Option<registry::Basis>,
@@ -168,7 +168,8 @@ fn summarize_registry(registry: &Registry, brakes: &[SlashingPause]) -> Option<S
             && set.validator(key).is_some_and(|row| !row.liquidated)
     };
     let held = set.validators().keys().filter(|key| is_held(key));
-    let is_braked = |owner| brakes.iter().any(|brake| brake.owner == owner && !brake.is_released);
+    let is_braked =
+        |owner| brakes.iter().any(|brake| brake.owner == owner && brake.holds_in(Epoch(u64::MAX)));
     Some(Stored {
         block: registry.status().block?.number,
         operator: set.own_operator,

@@ -15,11 +15,12 @@ use std::sync::{Arc, OnceLock};
 use anyhow::{Context, bail, ensure};
 use api::StoppedOwner;
 use common::sync::Mutex;
+use common::time::unix_millis;
 use health::Reason;
 use operator::{AssignedValidator, ConditionCause, Overview};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
-use types::{Address, PublicKeyBytes};
+use types::{Address, Epoch, PublicKeyBytes};
 use vault::{HistoryError, SlashingPause, Vault};
 
 use crate::control::Released;
@@ -27,8 +28,8 @@ use crate::control::Released;
 /// What is known of slashings.
 #[derive(Default)]
 pub struct Slashings {
-    /// `safety.slashing_brake`. A brake that is engaged holds without it.
-    is_on: bool,
+    /// `safety.slashing_brake`: a new brake has no end but its release.
+    holds_until_release: bool,
     /// Set once the chain is known; an observer has none.
     vault: OnceLock<Arc<Vault>>,
     found: Mutex<Found>,
@@ -45,8 +46,8 @@ struct Found {
 }
 
 impl Slashings {
-    pub(crate) fn new(is_on: bool) -> Self {
-        Self { is_on, ..Self::default() }
+    pub(crate) fn new(holds_until_release: bool) -> Self {
+        Self { holds_until_release, ..Self::default() }
     }
 
     pub(crate) fn keep_brakes_in(&self, vault: &Arc<Vault>) {
@@ -58,8 +59,18 @@ impl Slashings {
         self.vault.get().map(|vault| vault.slashing_pauses()).unwrap_or_default()
     }
 
+    /// The brakes that hold now.
+    pub(crate) fn engaged(&self) -> Vec<SlashingPause> {
+        let now = self.epoch();
+        self.brakes().into_iter().filter(|brake| brake.holds_in(now)).collect()
+    }
+
     pub(crate) fn is_braked(&self, owner: Address) -> bool {
-        self.vault.get().is_some_and(|vault| vault.is_owner_paused(owner))
+        self.vault.get().is_some_and(|vault| vault.is_owner_paused(owner, self.epoch()))
+    }
+
+    pub(crate) fn epoch(&self) -> Epoch {
+        self.vault.get().and_then(|vault| vault.chain().epoch_at(unix_millis())).unwrap_or_default()
     }
 
     /// The node's validators, with the slashings that their status does not show yet.
@@ -73,17 +84,18 @@ impl Slashings {
     }
 
     pub(crate) fn status(&self, validators: &[api::Validator]) -> api::SlashingBrake {
-        let mut engaged: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for brake in self.brakes().into_iter().filter(|brake| !brake.is_released) {
-            engaged.entry(format!("{:#x}", brake.owner)).or_default().push(brake.validator.to_string());
+        let mut engaged: BTreeMap<String, Vec<SlashingPause>> = BTreeMap::new();
+        for brake in self.engaged() {
+            engaged.entry(format!("{:#x}", brake.owner)).or_default().push(brake);
         }
-        let stopped = |(owner, slashed): (String, _)| StoppedOwner {
+        let stopped = |(owner, brakes): (String, Vec<SlashingPause>)| StoppedOwner {
             validators: validators.iter().filter(|one| one.owner.as_ref() == Some(&owner)).count(),
             owner,
-            slashed,
+            slashed: brakes.iter().map(|brake| brake.validator.to_string()).collect(),
+            until_epoch: brakes.iter().try_fold(0, |last, brake| Some(brake.until?.get().max(last))),
         };
         api::SlashingBrake {
-            is_on: self.is_on,
+            is_on: self.holds_until_release,
             stopped: engaged.into_iter().map(stopped).collect(),
             unconfirmed: self.found.lock().unconfirmed.iter().map(ToString::to_string).collect(),
         }
@@ -101,6 +113,10 @@ impl Slashings {
             released => released.context("nothing was released")?,
         };
         ensure!(
+            !slashed.is_empty() || !self.is_braked(owner),
+            "nothing was released: the pause of the owner {owner:#x} ends by itself; `capstan status` says when"
+        );
+        ensure!(
             !slashed.is_empty(),
             "no brake is engaged for the owner {owner:#x}: `capstan status` names the stopped owners"
         );
@@ -116,8 +132,11 @@ impl Slashings {
 
 /// Notes, not obstacles: one owner must not make the node unready for the others.
 pub(crate) fn reasons(brake: &api::SlashingBrake) -> Vec<Reason> {
-    let stopped =
-        |one: &StoppedOwner| Reason::SlashingBrake { owner: one.owner.clone(), validators: one.validators };
+    let stopped = |one: &StoppedOwner| Reason::SlashingBrake {
+        owner: one.owner.clone(),
+        validators: one.validators,
+        until: one.until_epoch,
+    };
     let count = brake.unconfirmed.len();
     let unconfirmed =
         brake.unconfirmed.first().map(|first| Reason::SlashingUnconfirmed { first: first.clone(), count });

@@ -113,6 +113,13 @@ types::named_enum! {
 }
 
 impl FailureReason {
+    /// Returns `true` if this node withheld its signature because an owner's keys may sign elsewhere. That
+    /// says nothing of the node's health.
+    #[must_use]
+    pub const fn is_owners_doing(self) -> bool {
+        matches!(self, Self::Doppelganger | Self::SlashingBrake)
+    }
+
     /// Returns the phase in which a duty fails for this reason.
     #[must_use]
     pub const fn phase(self) -> DutyPhase {
@@ -205,9 +212,7 @@ impl FailureReason {
             Self::HeadUnverified => {
                 "The committee decided on a block that none of this node's execution clients has verified, so this node did not sign."
             }
-            Self::SlashingBrake => {
-                "A validator of the same owner was slashed, so this node did not sign (safety.slashing_brake)."
-            }
+            Self::SlashingBrake => "A validator of the same owner was slashed, so this node did not sign.",
             Self::PartialSignaturesMissing => {
                 "The committee decided, but too few operators sent their partial signature afterwards."
             }
@@ -244,7 +249,7 @@ impl FailureReason {
                 "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
             }
             Self::Doppelganger => {
-                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it."
+                "The validator signs once it was silent for two epochs, or its committee is seen to sign. If this persists, it is active elsewhere: have the owner find that instance and stop it."
             }
             Self::HeldAfterMove => {
                 "Wait: a moved validator begins by itself once the chain justifies and has nearly all its blocks."
@@ -259,7 +264,7 @@ impl FailureReason {
                 "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the round leader."
             }
             Self::SlashingBrake => {
-                "Have the owner find and stop whatever else signs with its keys. Then run `capstan release-brake OWNER`; `capstan status` names the owner."
+                "Have the owner find and stop whatever else signs with its keys. The pause ends by itself after two whole epochs; with safety.slashing_brake, run `capstan release-brake OWNER`."
             }
             Self::PreSignaturesInvalid | Self::PartialSignaturesInvalid => {
                 "Contact the listed operators: their share or their software is faulty. If this node is listed, check that it uses the operator key that it was registered with."

@@ -97,7 +97,7 @@ impl Warning {
                 "A reorg changed the epoch's duties after this one was scheduled: on the canonical chain the validator has a different assignment, so this attestation cannot be included."
             }
             Self::UnderObservation => {
-                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger); the duty was left to the rest of the committee."
+                "This node did not sign, because the validator may also be running elsewhere; the duty was left to the rest of the committee."
             }
             Self::AfterMove => {
                 "This node did not sign, because the validator was moved here and waits for the chain; the duty was left to the rest of the committee."
@@ -106,7 +106,7 @@ impl Warning {
                 "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."
             }
             Self::Braked => {
-                "This node did not sign, because a validator of the same owner was slashed (safety.slashing_brake); the duty was left to the rest of the committee."
+                "This node did not sign, because a validator of the same owner was slashed; the duty was left to the rest of the committee."
             }
             Self::ClockOff => {
                 "When the duty started, this node's clock differed from its beacon nodes' clocks by more than 100 ms."
@@ -152,7 +152,7 @@ impl Warning {
             Self::AfterMove => crate::FailureReason::HeldAfterMove.advice(),
             Self::RegistryLag => crate::FailureReason::RegistryTooOld.advice(),
             Self::Braked => {
-                "If the committee still signs, too few of its operators have the brake on: tell them and the owner. `capstan release-brake OWNER` ends it here."
+                "If the committee still signs, too few of its operators have paused: tell them and the owner. `capstan status` says when the pause ends here."
             }
             Self::ClockOff => {
                 "Check that chrony or systemd-timesyncd runs on this machine and at the beacon nodes."

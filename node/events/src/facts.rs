@@ -51,7 +51,7 @@ facts! {
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has exited the beacon chain, or was slashed."
     "validator.slashed" ValidatorSlashed(ValidatorChange) "A validator was slashed, or has signed a slashable pair. Act immediately."
     "brake.engaged" BrakeEngaged(BrakeChange) "After a slashing, this operator stopped signing attestations and blocks for the owner's validators."
-    "brake.released" BrakeReleased(BrakeChange) "A person released the brake that a slashing had engaged."
+    "brake.released" BrakeReleased(BrakeChange) "The pause after a slashing is over, or a person has released it. After a pause, validators that are live elsewhere stay held."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's runway fell below 30 days, 7 days or 1 day."
     "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."

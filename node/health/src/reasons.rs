@@ -67,8 +67,15 @@ fn and_more(more: usize) -> String {
 
 fn doppelganger_sentence(watched: usize, alive: usize) -> String {
     format!(
-        "{watched} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {alive} of them are live, \
+        "{watched} validators are in the doppelganger check and sign nothing slashable yet; {alive} of them are live, \
          elsewhere or through their committee"
+    )
+}
+
+fn end_of_brake(owner: &str, until: Option<u64>) -> String {
+    until.map_or_else(
+        || format!("when nothing else signs with its keys, run `capstan release-brake {owner}`"),
+        |epoch| format!("those that stay silent resume by themselves in epoch {epoch}"),
     )
 }
 
@@ -655,15 +662,26 @@ reasons! {
         remedy: "Tell the owner and the committee at once, and keep the output of `capstan report`.",
     }
     /// After a slashing, nothing slashable is signed for an owner.
-    "slashing_brake" SlashingBrake { owner: String, validators: usize } => {
+    "slashing_brake" SlashingBrake { owner: String, validators: usize, until: Option<u64> } => {
         is: Note, fault: Owner, stops: SomeDuties, urgency: Page, fitness: Eligible,
         explains: [],
         says: (
-            "slashing brake engaged: no attestations or blocks are signed here for {} of the owner {owner}; when nothing else signs with its \
-             keys, run `capstan release-brake {owner}`",
-            pluralize(*validators, "validator")
+            "slashing brake engaged: no attestations or blocks are signed here for {} of the owner {owner}; {}",
+            pluralize(*validators, "validator"),
+            end_of_brake(owner, *until)
         ),
-        remedy: "Have the owner stop whatever else signs with its keys, then run `capstan release-brake OWNER`.",
+        remedy: "Have the owner stop whatever else signs with its keys. Silent validators resume by themselves; with safety.slashing_brake, run `capstan release-brake OWNER`.",
+    }
+    /// A validator is held, because somebody else signs for it.
+    "second_signer" SecondSigner { first: u64, count: usize } => {
+        // No obstacle: anybody can register a validator that runs elsewhere.
+        is: Note, fault: Owner, stops: SomeDuties, urgency: Page, fitness: Eligible,
+        explains: [&[C::DoppelgangerNewcomers]],
+        says: (
+            "second signer: this node holds {} that somebody else signs for, such as validator {first}; have the owner stop the other client",
+            pluralize(*count, "validator")
+        ),
+        remedy: "`capstan validators` names them. Have the owner stop the other client, or remove the validator. It signs here after two silent epochs.",
     }
     /// A beacon node reports a slashing that nothing proves.
     "slashing_unconfirmed" SlashingUnconfirmed { first: String, count: usize } => {
@@ -925,14 +943,14 @@ reasons! {
         says: ("{count} {MOVED_WAIT}"),
         remedy: "Check that your clients follow the right chain, and wait. See GUARDS.md.",
     }
-    /// Newcomers cannot end their doppelganger check, because no beacon node tells who is live.
+    /// New or paused validators wait longer, because no beacon node tells who is live.
     "newcomers_liveness_unknown" NewcomersLivenessUnknown => {
         is: Note, fault: BeaconNode, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
         explains: [&[C::DoppelgangerNewcomers]],
         says: ("no beacon node reports validator liveness: {LIVENESS_FLAGS}"),
         remedy: "Turn on the beacon node's liveness tracking. See GUARDS.md.",
     }
-    /// Only newcomers are in the doppelganger check.
+    /// Only new or paused validators are in the doppelganger check.
     "doppelganger_newcomers" DoppelgangerNewcomers { watched: usize, alive: usize } => {
         // No obstacle: anybody can register a validator that never passes, because it runs elsewhere.
         is: Note, fault: Nobody, stops: SomeDuties, urgency: None, fitness: Eligible,

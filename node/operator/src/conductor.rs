@@ -45,6 +45,7 @@ use crate::safety::freshness::RegistryFreshness;
 use crate::safety::guards::{SafetyState, SlotMonitors};
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::lag;
+use crate::safety::liveness::LivenessWatch;
 use crate::safety::used_slots::SentSlots;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
@@ -109,7 +110,7 @@ pub struct OperatorInputs {
 /// Settings of the safety checks that protect validators in addition to the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SafetyConfig {
-    /// Whether validators must pass the doppelganger check before they sign attestations or blocks.
+    /// Whether all validators must pass the doppelganger check after a start. New ones always must.
     pub doppelganger: bool,
     /// Whether the node stops when it detects a duplicate instance of this operator.
     pub second_copy: bool,
@@ -201,6 +202,17 @@ impl OperatorService {
         };
         let reminders =
             ProposerPrepResender { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
+        let liveness = LivenessWatch {
+            clock: Arc::clone(&context.clock),
+            beacon: parts.beacon.clone(),
+            statuses: context.statuses.clone(),
+            directory: Arc::clone(&context.directory),
+            freshness: context.freshness.clone(),
+            vault: parts.vault,
+            rule: context.guards.watch.clone(),
+            lease: parts.identity.claimed_slots().map(|claims| Arc::clone(&claims.lease)),
+            recalled: BTreeSet::new(),
+        };
         let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
         let ranking = PriorityUpdater::new(parts.serve_last);
         let follower =
@@ -215,6 +227,7 @@ impl OperatorService {
         tasks.start("reminders", reminders.run());
         tasks.start("inclusion tracker", overview.track_inclusions(&parts.beacon, heads));
         tasks.start("monitors", overview.create_monitors(&parts.beacon).run());
+        tasks.start("doppelganger check", liveness.run());
         tasks.start("exits", Arc::clone(&context.exits).run(parts.exits));
         tasks.start("checkup", Arc::clone(&overview).run_slot_checks(Arc::clone(&context), used));
         tasks.start("lag", overview.cpu_lag_task(parts.pool));

@@ -50,7 +50,7 @@ pub use pool::{CryptoPool, PoolClosed, PoolError};
 pub use safety::arming::{JustifiedEpoch, ShareLoader};
 pub use safety::clock_check::BeaconTimes;
 pub use safety::clock_offset::ClockState;
-pub use safety::doppelganger::DoppelgangerStatus;
+pub use safety::doppelganger::{DoppelgangerStatus, end_of_pause};
 pub use safety::duplicate_instance::DuplicateInstance;
 pub use safety::freshness::{Awaited, RegistryAge, RegistryFreshness};
 pub use safety::handover::{BlockPosition, Handover};

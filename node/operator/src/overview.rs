@@ -56,10 +56,10 @@ pub struct Status {
     pub ready_shares: usize,
     /// The health of our committees.
     pub committees: Arc<Committees>,
-    /// The number of validators still in the doppelganger check that were added while the node was running,
-    /// or whose cluster has a lower scheduling priority ([`PriorityTier`]). The readiness check reports them
-    /// separately, so that one owner's new validators do not make the node unready. This is 0 unless the node
-    /// serves several owners and at least one validator has passed the check.
+    /// The number of validators that wait after the start (`safety.doppelganger`), but were added while the
+    /// node was running, or whose cluster has a lower scheduling priority ([`PriorityTier`]). The readiness
+    /// check reports them separately, so that one owner's validators do not make the node unready. This is 0
+    /// unless the node serves several owners and at least one validator has passed the check.
     pub watched_newcomers: usize,
     /// Shares that stopped signing because a write to the slashing protection database failed.
     pub stopped_shares: usize,
@@ -73,7 +73,8 @@ pub struct Status {
     pub refusals: Vec<(&'static str, u64)>,
     /// The number of messages and jobs that were dropped at a capacity limit, for each reason.
     pub drops: Vec<(&'static str, u64)>,
-    /// Progress of the doppelganger check, or `None` if it is disabled.
+    /// Progress of the doppelganger check, or `None` if it withholds nothing and `safety.doppelganger` is
+    /// off.
     pub observation: Option<DoppelgangerStatus>,
     /// How far our copy of the SSV contract's registry is behind: the age of the last execution block read.
     pub registry_age: RegistryAge,
@@ -178,6 +179,7 @@ impl Overview {
         // failed, or no cluster is attesting successfully. Otherwise anyone could make it unready just by
         // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
+        let observation = guards.watch.lock().status(epoch);
         Status {
             known_validators: directory.validator_count(),
             own_validators: directory.own_validators().count(),
@@ -195,7 +197,7 @@ impl Overview {
             journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusal_counts(),
             drops: self.drops.counts(),
-            observation: guards.watch.status(),
+            observation,
             registry_age: self.freshness.age(),
             clock: guards.clock_state(),
             disagreements: guards.disagreements.all(),
@@ -229,15 +231,18 @@ impl Overview {
     /// Counts the validators still in the doppelganger check that were added while the node was running, or
     /// have a lower scheduling priority. See [`Status::watched_newcomers`].
     fn count_new_in_doppelganger_check(&self, directory: &RegistrySnapshot, ranks: &PriorityTable) -> usize {
-        let watch = &self.guards.watch;
-        if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
+        if !directory.has_several_owners {
             return 0;
         }
-        let (known, mut count, mut signs) = (self.statuses.snapshot(), 0_usize, false);
+        let watch = self.guards.watch.lock();
+        let known = self.statuses.snapshot();
+        let mut count = 0_usize;
+        let mut signs = false;
         for own in directory.own_validators() {
-            let Some(validator) = known.get(&own.public_key) else { continue };
-            if watch.liveness_if_pending(validator.index).is_none() {
-                signs = signs || watch.is_safe(validator.index);
+            let index = known.get(&own.public_key).map(|validator| validator.index);
+            let Some(waits) = index.and_then(|index| watch.waits_after_start(index)) else { continue };
+            if !waits {
+                signs = true;
             } else if own.joined.is_some()
                 || ranks.cluster_priority((own.committee, own.owner)) != PriorityTier::Established
             {
@@ -320,8 +325,10 @@ impl Overview {
         let directory = self.directory.load();
         let mut all =
             condition::own_validator_conditions(&directory, &self.statuses, &self.disabled_shares());
+        let now = self.clock.epoch();
         for one in &mut all {
-            one.observed = one.index.and_then(|index| self.guards.watch.liveness_if_pending(index));
+            one.observed =
+                one.index.and_then(|index| self.guards.watch.lock().liveness_if_withheld(index, now));
         }
         all.extend(self.guards.conditions.removed_validators());
         all

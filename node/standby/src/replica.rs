@@ -65,8 +65,10 @@ impl Replica {
             return Ok(false);
         };
         let (rows, vault) = (self.merge(head, 0).await?, Arc::clone(&self.vault));
-        spawn_blocking(move || vault.load_pauses().and_then(|()| vault.inherit_temporary_floors(&rows)))
-            .await??;
+        spawn_blocking(move || {
+            vault.load_pauses_and_watches().and_then(|()| vault.inherit_temporary_floors(&rows))
+        })
+        .await??;
         let term = Term::new(Arc::clone(&self.member.group), head, self.member.lease_length);
         if raised.is_some() {
             let vault = Arc::clone(&self.vault);

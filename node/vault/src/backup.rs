@@ -14,6 +14,7 @@ use crate::error::{HistoryError, Result};
 use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow, decode_slot, read_rows};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
+use crate::watch::{self, WatchRow};
 
 pub(crate) const RESTORED: &[u8] = b"restored";
 
@@ -28,6 +29,8 @@ pub struct HistoryBackup {
     exits: Vec<(Vec<u8>, u64)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     brakes: Vec<SlashingPause>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    watches: Vec<WatchRow>,
 }
 
 /// A key share's validator and watermarks in a backup.
@@ -67,6 +70,7 @@ impl HistoryBackup {
             started: read_slot_rows(db, HistoryTable::Started)?,
             exits: read_slot_rows(db, HistoryTable::Exits)?,
             brakes: brake::read_pauses(db)?,
+            watches: watch::read_watches(db)?,
         })
     }
 
@@ -131,6 +135,7 @@ impl HistoryBackup {
                 }
             }
             self.brakes.iter().try_for_each(|brake| tables.merge_pause(brake).map(drop))?;
+            self.watches.iter().try_for_each(|row| tables.merge_watch(*row).map(drop))?;
             Ok(tables.0.put(HistoryTable::Binding, RESTORED, &[])?)
         })
     }

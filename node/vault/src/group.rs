@@ -12,6 +12,7 @@ use crate::error::{HistoryError, Result};
 use crate::floor::WatermarkFloor;
 use crate::history::{self, SlashingDbTxn, WatermarksRow, decode_last_slot, decode_three_u64};
 use crate::vault::Vault;
+use crate::watch::{self, WatchRow};
 
 /// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
 #[doc(hidden)]
@@ -27,11 +28,11 @@ const WATERMARKS: u8 = b'm';
 const STARTED: u8 = b's';
 
 /// A row of the etcd database that an operator's active and standby nodes share. It holds a share's
-/// watermarks, a committee's last consensus slot, or a signing pause after a slashing.
+/// watermarks, a committee's last consensus slot, a signing pause after a slashing, or a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicatedRow {
     /// The row's key. Its first byte gives the kind of row. The rest identifies the key share, the committee
-    /// and role, or the owner and slashed validator.
+    /// and role, the owner and slashed validator, or the watched validator.
     pub key: Vec<u8>,
     /// The row's value, encoded as in the local slashing protection database.
     pub value: Vec<u8>,
@@ -183,6 +184,9 @@ impl SlashingDbTxn<'_, '_> {
             Some((&brake::SHARED, key)) => {
                 self.merge_pause(&SlashingPause::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
+            Some((&watch::SHARED, key)) => {
+                self.merge_watch(WatchRow::decode(key, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+            }
             // Fail on an unknown kind of row. A newer release may have written it to forbid some signatures,
             // so skipping it would be unsafe.
             Some(_) | None => return Err(HistoryError::SharedLayout),
@@ -200,8 +204,8 @@ pub fn replication_position(db: &HistoryDb) -> Result<Option<Position>> {
     db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
 }
 
-/// Returns the rows of `db` that a standby group's nodes share: watermarks, last consensus slots, and signing
-/// pauses after slashings.
+/// Returns the rows of `db` that a standby group's nodes share: watermarks, last consensus slots, signing
+/// pauses after slashings, and watches.
 ///
 /// # Errors
 /// The database failed.
@@ -213,6 +217,7 @@ pub fn replicated_rows(db: &HistoryDb) -> Result<Vec<ReplicatedRow>> {
         decode_last_slot(value).map(|slot| rows.push(ReplicatedRow::from_consensus_start(key, slot)))
     })?;
     rows.extend(brake::read_pauses(db)?.into_iter().map(SlashingPause::to_etcd_row));
+    rows.extend(watch::read_watches(db)?.into_iter().map(WatchRow::to_etcd_row));
     Ok(rows)
 }
 

@@ -82,6 +82,7 @@ mod served;
 mod sign;
 mod stopwatch;
 mod vault;
+mod watch;
 
 pub use arming::LoadReason;
 pub use backup::HistoryBackup;

@@ -84,6 +84,7 @@ impl SignerVault {
                 history,
                 keys,
                 brakes: Default::default(),
+                watches: Default::default(),
                 chain,
                 fence: None,
                 remote: None,

@@ -26,6 +26,7 @@ use crate::request::{Message, Request, SigningRootCache};
 use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, ShareSignature, SigningJob};
 use crate::stopwatch::{SigningIo, SigningIoTimer};
+use crate::watch::Watches;
 
 /// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
 /// row. A single slot usually has fewer attesters than this.
@@ -61,6 +62,7 @@ pub struct Vault {
     pub(crate) history: Arc<HistoryDb>,
     pub(crate) keys: Arc<KeyRing>,
     pub(crate) brakes: SlashingPauses,
+    pub(crate) watches: Watches,
     pub(crate) chain: Arc<ChainRules>,
     pub(crate) fence: Option<Arc<dyn FencedWriter>>,
     pub(crate) remote: Option<Arc<dyn RemoteSigning>>,
@@ -100,6 +102,7 @@ impl Vault {
         })?;
         Ok(Self {
             brakes: SlashingPauses::load(&history)?,
+            watches: Watches::load(&history)?,
             history: Arc::new(history),
             keys: Arc::default(),
             chain,
@@ -368,6 +371,12 @@ impl Vault {
     #[must_use]
     pub fn history_version(&self) -> HistoryVersion {
         HistoryVersion { id: self.history.id(), generation: self.history.generation() }
+    }
+
+    /// Returns the rules of the chain that it signs for.
+    #[must_use]
+    pub fn chain(&self) -> &ChainRules {
+        &self.chain
     }
 
     /// Returns the slashing protection database (the signing "history"), for exports while the node runs.

@@ -130,7 +130,7 @@ pub struct Safety {
     /// The registry's age.
     #[serde(default)]
     pub registry: RegistryAge,
-    /// Doppelganger protection; none when it is off.
+    /// The doppelganger check; none while it withholds nothing and `safety.doppelganger` is off.
     pub doppelganger: Option<Doppelganger>,
     /// Operators whose builder registrations differ from this node's.
     pub registrations_differ: Vec<RegistrationDifference>,
@@ -148,7 +148,7 @@ pub struct Safety {
 /// The slashing brake.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlashingBrake {
-    /// Whether a slashing engages it (`safety.slashing_brake`). An engaged brake holds either way.
+    /// Whether a new brake holds until it is released (`safety.slashing_brake`). Otherwise it ends by itself.
     pub is_on: bool,
     /// The owners for whom this node signs no attestations or blocks.
     pub stopped: Vec<StoppedOwner>,
@@ -165,6 +165,8 @@ pub struct StoppedOwner {
     pub slashed: Vec<String>,
     /// How many validators the owner has on this node.
     pub validators: usize,
+    /// The epoch in which the silent ones resume; null if the brake holds until `capstan release-brake`.
+    pub until_epoch: Option<u64>,
 }
 
 /// One leader's blocks with one flaw.
@@ -206,7 +208,7 @@ pub struct RegistryAge {
 pub struct Doppelganger {
     /// Validators in the doppelganger check, which sign nothing slashable yet.
     pub under_observation: usize,
-    /// Validators in the check that were seen live in the last queried epoch.
+    /// Validators in the check that were seen live, and not by their committee's signatures.
     pub alive: usize,
 }
 

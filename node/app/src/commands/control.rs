@@ -61,6 +61,7 @@ With safety.slashing_brake, a slashing stops the attestations and blocks of all 
 owner on this node. Release them only when the owner has stopped whatever else signs with its keys.
 The slashings proven so far never engage the brake again; that of another validator does. Each
 operator releases its own brake. In a standby group, run this on the active machine.
+Without that setting a slashing only pauses them, and there is nothing to release.
 
 Example:
   capstan release-brake 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 --config capstan.toml

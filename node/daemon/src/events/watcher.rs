@@ -164,8 +164,12 @@ impl Watcher {
         log: &EventLog,
         operator: OperatorId,
     ) -> Result<(), EventsError> {
-        let brake =
-            |vault::SlashingPause { owner, validator, is_released }| Brake { owner, validator, is_released };
+        let now = node.slashings.epoch();
+        let brake = |pause: vault::SlashingPause| Brake {
+            owner: pause.owner,
+            validator: pause.validator,
+            is_released: !pause.holds_in(now),
+        };
         let brakes: Vec<_> = node.slashings.brakes().into_iter().map(brake).collect();
         if brakes != self.brakes {
             log.report_brakes(operator, &brakes)?;

@@ -211,15 +211,36 @@ async fn a_double_vote_in_aggregates_stops_its_owner_and_not_who_signed_beside_i
 }
 
 #[tokio::test]
-async fn without_the_setting_or_after_a_day_a_slashing_is_reported_and_stops_nobody() {
-    for (is_on, epoch) in [(false, NOW), (true, NOW - RECENT_EPOCHS - 1)] {
-        let world = World::start(1, is_on).await;
-        assert_eq!(world.judge(world.double_vote(&[0], &[0, STRANGER], epoch)).await, Some(Verdict::Proven));
-        assert!(world.slashings.found.lock().proven.contains_key(&key(0)));
-        assert_eq!(world.braked(), [false; 2]);
-        world.judge(world.double_vote(&[0], &[0], NOW - RECENT_EPOCHS)).await;
-        assert_eq!(world.braked(), [is_on, false], "an old slashing hides no new one");
-    }
+async fn after_a_day_a_slashing_is_reported_and_stops_nobody() {
+    let world = World::start(1, true).await;
+    let old = world.double_vote(&[0], &[0, STRANGER], NOW - RECENT_EPOCHS - 1);
+    assert_eq!(world.judge(old).await, Some(Verdict::Proven));
+    assert!(world.slashings.found.lock().proven.contains_key(&key(0)));
+    assert_eq!(world.braked(), [false; 2]);
+    world.judge(world.double_vote(&[0], &[0], NOW - RECENT_EPOCHS)).await;
+    assert_eq!(world.braked(), [true, false], "an old slashing hides no new one");
+}
+
+#[tokio::test]
+async fn without_the_setting_a_slashing_pauses_its_owner_for_two_whole_epochs() {
+    let world = World::start(1, false).await;
+    world.judge(world.double_vote(&[0], &[0], NOW)).await;
+    assert_eq!(world.braked(), [true, false]);
+    assert_eq!(world.slashings.status(&[]).stopped[0].until_epoch, Some(NOW + 3));
+    assert!(
+        world.notes().contains(&format!("resume by themselves in epoch {}", NOW + 3)),
+        "{}",
+        world.notes()
+    );
+    assert!(world.slashings.release(OWNER).await.unwrap_err().to_string().contains("ends by itself"));
+    assert_eq!(world.braked(), [true, false]);
+}
+
+#[tokio::test]
+async fn a_pause_that_is_over_stops_nobody() {
+    let world = World::start(1, false).await;
+    world.slashings.vault.get().unwrap().pause_owner(OWNER, key(0), Some(Epoch(NOW)));
+    assert_eq!((world.braked(), world.notes()), ([false; 2], String::new()));
 }
 
 #[tokio::test]
@@ -352,7 +373,7 @@ async fn a_flood_of_forgeries_silences_its_node_and_no_other() {
     until("the brake is engaged", async || world.braked()[0]).await;
     assert_eq!(
         world.slashings.brakes(),
-        [SlashingPause { owner: OWNER, validator: key(1), is_released: false }]
+        [SlashingPause { owner: OWNER, validator: key(1), is_released: false, until: None }]
     );
 }
 
@@ -411,8 +432,8 @@ async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_oth
 }
 
 #[tokio::test]
-async fn without_a_doubt_only_the_brake_asks_once_an_epoch_and_never_the_only_node() {
-    for (nodes, is_on, questions) in [(2, true, 1), (2, false, 0), (1, true, 0)] {
+async fn without_a_doubt_all_are_asked_about_once_an_epoch_but_never_the_only_node() {
+    for (nodes, is_on, questions) in [(2, true, 1), (2, false, 1), (1, true, 0)] {
         let (world, mut rounds) = (World::start(nodes, is_on).await, PollState::default());
         for _ in 0..2 {
             world.watch.poll(&mut rounds).await;

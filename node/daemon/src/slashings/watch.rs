@@ -289,10 +289,11 @@ impl Watch {
         verdict
     }
 
-    /// Reports a slashing, and engages the brake if that is enabled.
+    /// Reports a slashing, and engages the brake if it is recent.
     fn accept_slashing(&self, OwnValidator { key, owner, .. }: &OwnValidator, is_recent: bool, proof: &str) {
-        let vault = self.slashings.vault.get().filter(|_| is_recent && self.slashings.is_on);
-        let has_engaged = vault.is_some_and(|vault| vault.pause_owner(*owner, *key));
+        let vault = self.slashings.vault.get().filter(|_| is_recent);
+        let until = (!self.slashings.holds_until_release).then(|| operator::end_of_pause(self.clock.epoch()));
+        let has_engaged = vault.is_some_and(|vault| vault.pause_owner(*owner, *key, until));
         let mut found = self.slashings.found.lock();
         found.unconfirmed.remove(key);
         let before = found.proven.get(key).copied();
@@ -307,7 +308,12 @@ impl Watch {
         } else if before.is_none() {
             tracing::info!(validator = %key, owner, proof, "a validator was slashed long ago: that engages no brake");
         }
-        if has_engaged {
+        if let Some(epoch) = until.filter(|_| has_engaged) {
+            tracing::error!(
+                validator = %key, owner,
+                "slashing brake engaged: this owner's validators sign no attestations or blocks here; those that stay silent resume in epoch {epoch}"
+            );
+        } else if has_engaged {
             tracing::error!(
                 validator = %key, owner,
                 "slashing brake engaged: this owner's validators sign no attestations or blocks here until `capstan release-brake OWNER`"
@@ -320,8 +326,10 @@ impl Watch {
     async fn save(&self) -> Result<()> {
         let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
         let may_write = (self.may_write)();
-        Ok(spawn_blocking(move || if may_write { vault.save_pauses() } else { vault.load_pauses() })
-            .await??)
+        Ok(spawn_blocking(
+            move || if may_write { vault.save_pauses() } else { vault.load_pauses_and_watches() },
+        )
+        .await??)
     }
 
     /// Polls the beacon nodes once for the validators in doubt. Usually there are none.
@@ -370,11 +378,11 @@ impl Watch {
         }
     }
 
-    /// Returns recently accused validators and, with the brake on, those that a beacon node reports slashed,
+    /// Returns recently accused validators and those that a beacon node reports slashed,
     /// except settled cases.
     ///
     /// Indices and statuses come from one beacon node, which could hide a slashing from the others' events.
-    /// So with the brake on, all are polled once an epoch.
+    /// So all are polled once an epoch.
     fn validators_to_poll(&self, asked: &mut PollState) -> HashMap<PublicKeyBytes, OwnValidator> {
         let mut ours: HashMap<_, _> = (self.ours)().into_iter().map(|one| (one.key, one)).collect();
         let braked: HashSet<_> =
@@ -391,7 +399,7 @@ impl Watch {
                 || asked.old.contains(key)
                 || braked.contains(&(one.owner, *key));
             let is_doubted = doubts_all || one.is_said_slashed || asked.unproven.contains(key);
-            !is_settled && (suspects.contains_key(key) || (is_doubted && self.slashings.is_on))
+            !is_settled && (suspects.contains_key(key) || is_doubted)
         });
         ours
     }

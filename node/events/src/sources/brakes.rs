@@ -1,4 +1,4 @@
-//! Events of the slashing brake: one when a slashing engages it, one when a person releases it.
+//! Events of the slashing brake: one when a slashing engages it, one when it ends.
 
 use types::{Address, OperatorId, PublicKeyBytes};
 
@@ -13,7 +13,7 @@ pub struct Brake {
     pub owner: Address,
     /// The validator that was slashed.
     pub validator: PublicKeyBytes,
-    /// A person has released it.
+    /// Its pause is over, or a person has released it.
     pub is_released: bool,
 }
 

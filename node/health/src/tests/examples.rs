@@ -122,7 +122,8 @@ pub(super) fn example(code: Code) -> Reason {
         }
         C::JournalFailed => R::JournalFailed { why },
         C::ValidatorSlashed => R::ValidatorSlashed { first, more },
-        C::SlashingBrake => R::SlashingBrake { owner: first, validators: 1 },
+        C::SlashingBrake => R::SlashingBrake { owner: first, validators: 1, until: Some(77) },
+        C::SecondSigner => R::SecondSigner { first: 7, count: 3 },
         C::SlashingUnconfirmed => R::SlashingUnconfirmed { first, count },
         C::DiskLow => R::DiskLow { disk: disk(900) },
         C::DiskUnmeasured => R::DiskUnmeasured { path: "/data".to_owned() },

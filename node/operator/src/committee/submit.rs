@@ -36,7 +36,7 @@ impl EffectExecutor {
             Submission::Block { id, .. } | Submission::Envelope { id, .. } => note_start(id),
             Submission::Objects(objects) => objects.iter().for_each(|object| note_start(&object.id)),
         }
-        self.context.guards.watch.mark_proposer_safe(&submission);
+        self.context.guards.watch.record_block(&submission, self.context.clock.epoch_of(id.slot));
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         tokio::spawn(async move {
             for (ids, result) in submit(&context, scope, submission).await {

@@ -29,8 +29,9 @@ impl Status {
 
     /// Returns the readiness problems that keep key shares from signing.
     fn key_share_problems(&self) -> Vec<Reason> {
-        let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
-        let is_checking = watched > self.watched_newcomers;
+        let DoppelgangerStatus { watched, after_start, alive, elsewhere, first_elsewhere, is_unanswered } =
+            self.observation.unwrap_or_default();
+        let is_checking = after_start > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
         // Estimate how many key shares cannot sign. Take the maximum rather than the sum, because a share in
         // the doppelganger check may also be blocked by slashing protection.
@@ -57,6 +58,7 @@ impl Status {
             } else {
                 Reason::NewcomersLivenessUnknown
             }),
+            first_elsewhere.map(|first| Reason::SecondSigner { first: first.get(), count: elsewhere }),
             (self.held_after_moves > 0)
                 .then_some(Reason::MovedValidatorsWait { count: self.held_after_moves }),
         ];
@@ -199,7 +201,13 @@ mod tests {
     }
 
     fn watching(watched: usize, is_unanswered: bool) -> Status {
-        Status { observation: Some(DoppelgangerStatus { watched, alive: 0, is_unanswered }), ..ready() }
+        let status = DoppelgangerStatus {
+            watched,
+            after_start: watched,
+            is_unanswered,
+            ..DoppelgangerStatus::default()
+        };
+        Status { observation: Some(status), ..ready() }
     }
 
     #[test]

@@ -21,6 +21,7 @@ use vault::{
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::safety::clock_check::{BeaconTimes, ClockCheckError, current_slot, is_plausible_timestamp};
+use crate::safety::doppelganger::QUIET_EPOCHS;
 use crate::state::exits;
 
 /// The value stored in [`JustifiedEpoch`] while the justified epoch is unknown.
@@ -200,6 +201,14 @@ impl ShareLoader {
         Some(WatermarkFloor::placeholder(&rules.network, since))
     }
 
+    /// Returns the validator and the first epoch after its wait, if its committee begins to sign. The wait is
+    /// used to look for a second signer ([`crate::safety::doppelganger`]). Nobody signs before genesis.
+    fn watch_of(&self, share: &ShareToArm) -> Option<(PublicKeyBytes, Epoch)> {
+        let time = share.since.filter(|_| share.committee_begins)?;
+        let epoch = self.clock.rules().epoch_at(time.saturating_mul(1_000))?;
+        Some((share.place.validator, epoch.saturating_add(QUIET_EPOCHS)))
+    }
+
     /// Returns the initial slashing protection watermarks for a key share that is enabled for signing at slot
     /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
     fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> WatermarkFloor {
@@ -253,8 +262,10 @@ impl Armer for ShareLoader {
     /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_current_slot(shares.iter().filter_map(|share| share.since).max());
-        let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
-        for ShareToArm { place, secret, since } in shares {
+        let watches: Vec<_> = shares.iter().filter_map(|share| self.watch_of(share)).collect();
+        let mut plain = Vec::new();
+        let mut encrypted = Vec::new();
+        for ShareToArm { place, secret, since, .. } in shares {
             let SharePlace { validator, share } = place;
             let floor = match now {
                 Ok(now) => self.initial_watermarks(now, since, arming),
@@ -271,6 +282,9 @@ impl Armer for ShareLoader {
             Arming::Resume => vault::LoadReason::Resume,
             Arming::Anew => vault::LoadReason::Anew,
         };
+        if !watches.is_empty() {
+            self.recover_vault().open_watches(&watches)?;
+        }
         if !plain.is_empty() {
             self.recover_vault().load_shares_with_floors(plain, how)?;
         }

@@ -95,6 +95,13 @@ impl RegistryFreshness {
         HandoverTracker::new(Arc::clone(&self.clock), registry)
     }
 
+    /// Returns a lookup of the epoch in which a validator that moved here was removed from its former
+    /// operators.
+    pub(crate) fn removal_epochs(&self) -> impl Fn(&PublicKeyBytes) -> Option<types::Epoch> {
+        let moves = Arc::clone(&self.registry.borrow().moves);
+        move |validator| self.clock.rules().epoch_at(moves.get(validator)?.removed_time.saturating_mul(1_000))
+    }
+
     /// Returns `true` if our registry has caught up with the other operators: it has read every execution
     /// block that they can have applied by `slot`. Operators apply a block only once it is older than the
     /// follow distance.

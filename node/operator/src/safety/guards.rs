@@ -1,6 +1,5 @@
 //! The monitors that run beside the duties, in one task, once per slot. They check:
 //!
-//! * validator liveness, for doppelganger protection ([`crate::safety::doppelganger`]);
 //! * our clock ([`crate::safety::clock_offset`]) and the registry's age ([`crate::safety::freshness`]);
 //! * the state of our validators ([`crate::state::condition`]) and committees
 //!   ([`crate::safety::committee_watch`]).
@@ -11,11 +10,9 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
-use health::LIVENESS_FLAGS;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::rules::ChainRules;
 use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
@@ -24,7 +21,7 @@ use crate::clock::SlotClock;
 use crate::ledger::Ledger;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
 use crate::safety::committee_watch::{CommitteeMonitor, HealthInputs};
-use crate::safety::doppelganger::{DoppelgangerHandle, EpochTick, LivenessQuery};
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::lag::CpuLag;
 use crate::safety::quorum_watch::QuorumMonitor;
@@ -35,10 +32,6 @@ use crate::state::condition::{self, ConditionTracker};
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
-
-/// How long after the end of its slot a liveness query may still be answered
-/// (`ssv doppelganger/doppelganger.go`).
-const LIVENESS_GRACE_MS: u64 = 100;
 
 /// The shared state of the safety checks and health monitors: doppelganger protection, clock offset, CPU lag,
 /// committee health and recent duty outcomes.
@@ -182,9 +175,6 @@ impl SlotMonitors {
             );
             self.update_validator_statuses();
             self.check_committees();
-            if let Some(slot) = self.clock.now() {
-                self.check_liveness(slot).await;
-            }
             let next = self.clock.slot_start_ms(self.clock.next_slot());
             self.clock.try_sleep_until(next).await;
         }
@@ -241,52 +231,9 @@ impl SlotMonitors {
         };
         self.guards.committees.update_health(sources, self.clock.slot());
     }
-
-    /// Advances doppelganger protection by one slot, and sends the liveness query if one is due.
-    async fn check_liveness(&self, slot: Slot) {
-        let watch = &self.guards.watch;
-        if !watch.is_enabled() {
-            return;
-        }
-        let network = &self.clock.rules().network;
-        let epoch = network.epoch_of(slot);
-        let own = self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
-        let tick = EpochTick { epoch, is_last_slot: network.epoch_of(slot.next()) != epoch };
-        if let Some(query) = watch.tick(tick, &own) {
-            self.query_liveness(slot, query).await;
-        }
-    }
-
-    /// Sends a liveness query and applies the response. It times out shortly after the end of the slot. If it
-    /// fails, no validator advances in the doppelganger check.
-    async fn query_liveness(&self, slot: Slot, LivenessQuery { epoch, validators }: LivenessQuery) {
-        let end = self.clock.slot_start_ms(slot.next()).saturating_add(LIVENESS_GRACE_MS);
-        let left = Duration::from_millis(end.saturating_sub(crate::clock::unix_millis()));
-        let watch = &self.guards.watch;
-        match tokio::time::timeout(left, self.beacon.liveness(epoch, &validators)).await {
-            Ok(Ok(alive)) => {
-                for validator in watch.on_liveness(epoch, &alive) {
-                    tracing::warn!(
-                        %epoch, %validator,
-                        "doppelganger check continues: validator is live without this node's signature; its committee or a duplicate instance is signing"
-                    );
-                }
-                let open = watch.status().unwrap_or_default();
-                tracing::info!(%epoch, asked = validators.len(), still_watched = open.watched, "doppelganger check in progress");
-            }
-            Ok(Err(error)) => {
-                watch.record_query_failure();
-                tracing::warn!(%epoch, %error, "doppelganger check: no beacon node reports validator liveness; {LIVENESS_FLAGS}");
-            }
-            Err(_) => {
-                watch.record_query_failure();
-                tracing::warn!(%epoch, "doppelganger check: the liveness query timed out on all beacon nodes");
-            }
-        }
-    }
 }
 
 #[cfg(test)]
-mod monitor_tests;
+pub(super) mod monitor_tests;
 #[cfg(test)]
 mod tests;

@@ -48,7 +48,7 @@ impl DutyScheduler {
             }
             let recent = last_claim.filter(|claim| is_claim_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
-                self.context.guards.watch.inherit_safe_validators(digest);
+                self.context.guards.watch.lock().inherit_start_check(digest);
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
@@ -63,15 +63,8 @@ impl DutyScheduler {
                 risk = DuplicateSearchTrigger::default();
                 continue;
             }
-            if is_held
-                && own
-                    .try_claim_slot(SlotClaim {
-                        slot,
-                        is_alone,
-                        cleared: self.context.guards.watch.safe_validators_hash(),
-                    })
-                    .await
-            {
+            let cleared = self.context.guards.watch.lock().passed_start_check();
+            if is_held && own.try_claim_slot(SlotClaim { slot, is_alone, cleared }).await {
                 self.run_slot(slot).await;
             } else {
                 self.run_standby_slot(slot, recent).await;

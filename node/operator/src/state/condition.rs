@@ -205,7 +205,7 @@ impl AssignedValidator {
                 ""
             };
             format!(
-                "the validator is in the doppelganger check (safety.doppelganger) and signs no attestations or blocks here{life}"
+                "the validator is in the doppelganger check and signs no attestations or blocks here{life}"
             )
         } else {
             self.cause.to_string()

@@ -115,6 +115,8 @@ struct Spy {
     history_version: Mutex<HistoryVersion>,
     /// Since when each share is ours, as it was said at its arming.
     since: Mutex<Vec<Option<u64>>>,
+    /// Whether its committee begins to sign.
+    begins: Mutex<Vec<bool>>,
     /// The first validator of each share.
     claimed: Mutex<BTreeMap<PublicKeyBytes, PublicKeyBytes>>,
     /// Called at each arming, before it is answered.
@@ -132,6 +134,7 @@ impl Spy {
             refuses_disarming: AtomicBool::new(false),
             history_version: Mutex::new(history_version),
             since: Mutex::default(),
+            begins: Mutex::default(),
             claimed: Mutex::default(),
             watch: Mutex::new(None),
         })
@@ -177,6 +180,7 @@ impl Armer for Spy {
             watch(&places);
         }
         self.since.lock().unwrap().extend(shares.iter().map(|share| share.since));
+        self.begins.lock().unwrap().extend(shares.iter().map(|share| share.committee_begins));
         self.answer(Asked::Arm(places, arming))
     }
 

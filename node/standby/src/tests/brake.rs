@@ -8,11 +8,14 @@ async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     let (old, new) = (server.node(founder(&server).await), server.node(temp_dir()));
     let owner = Address::repeat_byte(1);
     assert!(old.take_over(&server).await.unwrap());
-    old.vault.pause_owner(owner, PublicKeyBytes([1; 48]));
+    old.vault.pause_owner(owner, PublicKeyBytes([1; 48]), None);
     block_in_place(|| old.vault.save_pauses()).unwrap();
-    assert!(new.take_over(&server).await.unwrap() && new.vault.is_owner_paused(owner));
+    assert!(new.take_over(&server).await.unwrap() && new.vault.is_owner_paused(owner, types::Epoch(0)));
 
-    assert!(block_in_place(|| old.vault.release_pauses(owner)).is_err() && old.vault.is_owner_paused(owner));
+    assert!(
+        block_in_place(|| old.vault.release_pauses(owner)).is_err()
+            && old.vault.is_owner_paused(owner, types::Epoch(0))
+    );
     block_in_place(|| new.vault.release_pauses(owner)).unwrap();
-    assert!(old.take_over(&server).await.unwrap() && !old.vault.is_owner_paused(owner));
+    assert!(old.take_over(&server).await.unwrap() && !old.vault.is_owner_paused(owner, types::Epoch(0)));
 }

@@ -14,6 +14,7 @@ mod remote;
 mod served;
 mod signing;
 mod stopping;
+mod watch;
 
 use std::path::Path;
 use std::sync::Arc;

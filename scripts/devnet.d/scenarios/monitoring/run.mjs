@@ -55,8 +55,8 @@ const WITHOUT_CAUSE = [
   /^Capstan(Standby|Signer|Disk|Preferences)/,
   // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
   /^CapstanRegistrationsFail$/,
-  // The brake is off: it would stop the validators whose attestations and blocks are to be lost.
-  /^CapstanSlashingBrake/,
+  // The slashing pages in the place of the brake, and no key here runs twice for long.
+  /^Capstan(SlashingBrake|SecondSigner)/,
   // Every peer here is an operator that forwards what it hears, so no subnet has peers and brings nothing.
   /^CapstanSubnet/,
   // Only one committee has duties when operators die.
@@ -318,8 +318,10 @@ class Run {
     await net.setProxyMode(5, "execution", { mode: "freeze" });
     await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
     for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows attestations and blocks") } });
+    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanExecutionClientFailing: [5, /^execution_/] });
+    // Only now, since it pauses the validators whose attestations and blocks were to be lost.
     await slash(net, FUNDED.last);
-    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: [1, /^validator_slashed$/], CapstanExecutionClientFailing: [5, /^execution_/] });
+    await this.claimAlerts({ CapstanValidatorSlashed: [1, /^validator_slashed$/] });
   }
 
   async subscribers() {

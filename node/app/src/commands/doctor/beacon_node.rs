@@ -149,7 +149,7 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
             "beacon liveness",
             liveness
                 .map(|_| format!("{name}: answers"))
-                .map_err(|error| format!("safety.doppelganger needs the liveness endpoint: {error}")),
+                .map_err(|error| format!("without the liveness endpoint, the doppelganger check takes an epoch longer: {error}")),
             LIVENESS_FLAGS,
         ).failed_because(|_| Reason::LivenessUnknown),
     ];

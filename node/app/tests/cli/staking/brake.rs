@@ -1,5 +1,5 @@
 //! A running operator whose validator is slashed: two owners, two beacon nodes of which one lies, a kill and
-//! a release.
+//! a release; and the same with default settings.
 
 use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::rsa::OperatorPublicKey;
@@ -106,7 +106,7 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (json!([]), &json!(0)));
 
     let status = tell(&node, &honest, &slashing, "slashing brake engaged");
-    let engaged = json!([{ "owner": owner, "slashed": [key(0)], "validators": 2 }]);
+    let engaged = json!([{ "owner": owner, "slashed": [key(0)], "validators": 2, "until_epoch": null }]);
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (engaged.clone(), &json!(1)));
     has(command(&node, &["status"]).stdout, "slashing brake engaged");
     let validators = node.until("/v1/validators", Value::is_object);
@@ -137,4 +137,39 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
 
     restart(&mut node, true);
     assert_eq!(stopped(&tell(&node, &honest, &slashing, "slashing proven")), json!([]));
+}
+
+#[test]
+fn by_default_a_slashing_pauses_its_owner_and_only_a_live_validator_stays_held_through_a_kill() {
+    let chain = Chain::start(&[]);
+    let beacon = background(BeaconChain::start(Config::new(31337, 1)));
+    let mut node = Node::new();
+    (0..3).for_each(|n| beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER));
+    register(&chain, &node);
+    beacon.change(key(1), |one| one.live = 0..u64::MAX);
+    node.place.write("network.toml", &network_file(31337, 1), 0o600);
+    node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
+    node.beacon = vec![beacon.url().to_owned()];
+    node.start(&chain.url, "");
+    let slashing = double_block(&beacon, 0, 0);
+    let paused = node.until("/v1/status", |status| {
+        beacon.node.offer_event(&slashing);
+        status["safety"]["brake"]["stopped"][0]["until_epoch"].is_u64()
+    });
+    assert_eq!(paused["safety"]["brake"]["stopped"][0]["owner"], format!("{OWNER:#x}"));
+    let release = node.place.run(&["release-brake", &OWNER.to_string(), "--config", "capstan.toml"]);
+    has(release.stderr, "ends by itself");
+
+    node.until("/v1/events?after=oldest&type=brake.released", |page| page["events"][0].is_object());
+    node.process = None;
+    node.start(&chain.url, "");
+    let pages =
+        |status: &Value| status["causes"].as_array().unwrap().iter().any(|it| it["code"] == "second_signer");
+    let held = node.until("/v1/status", pages);
+    assert_eq!(held["safety"]["brake"]["stopped"], json!([]));
+    assert_eq!(held["safety"]["doppelganger"], json!({ "under_observation": 1, "alive": 1 }));
+    has(node.get("/v1/validators").unwrap(), "its key may be in use elsewhere");
+
+    beacon.change(key(1), |one| one.live = 0..0);
+    node.until("/v1/status", |status| status["safety"]["doppelganger"].is_null());
 }

@@ -39,7 +39,7 @@ impl EffectExecutor {
         for duty in &duties {
             self.context.ledger.update_record(id.slot, *duty, |record| record.micros.submit_start = now);
         }
-        self.context.guards.watch.mark_attesters_safe(&submission);
+        self.context.guards.watch.record_attestations(&submission, self.context.clock.epoch_of(id.slot));
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let decided = Arc::clone(&self.decided);
         tokio::spawn(async move {

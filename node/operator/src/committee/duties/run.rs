@@ -202,10 +202,8 @@ impl DutyRun {
     /// Marks a committee duty's success or failure as reported to the health checks. Returns `true` only for
     /// the first success and the first failure among its validators.
     pub(crate) fn try_mark_reported(&mut self, end: DutyEnd) -> bool {
-        // After a slashing, we pause signing for all validators of the same owner. Do not report a failure
-        // due to that pause: this node is healthy, and since only a duty's first failure is reported, it
-        // would hide those of other owners' validators.
-        if end == DutyEnd::Failed(FailureReason::SlashingBrake) {
+        // Only a duty's first failure is reported, so this one would hide those of other owners' validators.
+        if matches!(end, DutyEnd::Failed(reason) if reason.is_owners_doing()) {
             return false;
         }
         let HealthReportFlags { submission, failure_or_delay, .. } = &mut self.reported;
@@ -224,7 +222,7 @@ impl DutyRun {
     /// local (such as our refusal to sign).
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
-        let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
+        let obstacles = runner.pending_failures().filter(|reason| !reason.is_owners_doing());
         let data = self.data_arrival();
         let reason =
             obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own_fault())?;

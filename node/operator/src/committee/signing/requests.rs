@@ -38,7 +38,7 @@ impl EffectExecutor {
             // If our signer refused to sign, report a failure to the health checks even if the other
             // operators complete the duty. Our absence still uses up part of the committee's fault tolerance.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
-            if let Some(withheld) = withheld.find(|why| *why != WithholdReason::SlashingBrake)
+            if let Some(withheld) = withheld.find(|why| !why.failure_reason().is_owners_doing())
                 && context.counts_as_node_failure(rank, slot)
             {
                 let end = DutyEnd::Failed(withheld.failure_reason());

@@ -1,9 +1,9 @@
-//! The operator's only access to validator key shares. It applies the safety checks, such as doppelganger
-//! protection. It calls the vault, which stores the shares, on blocking threads, because the vault waits for
-//! the disk and does BLS arithmetic.
+//! The operator's only access to validator key shares. It applies the guards of
+//! [`crate::safety::slashable`]. It calls the vault, which stores the shares, on blocking threads, because
+//! the vault waits for the disk and does BLS arithmetic.
 //!
-//! This file has the queries of those checks and the signer's status. [`attestations`] and [`objects`] sign,
-//! and [`database`] has the other reads and writes of the slashing protection database.
+//! This file has the checks of the time and the head, and the signer's status. [`attestations`] and
+//! [`objects`] sign, and [`database`] has the other reads and writes of the slashing protection database.
 
 mod attestations;
 mod database;
@@ -17,7 +17,7 @@ use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use duty::runner::ShareSignRequest;
 use duty::{SignRequest, WithholdReason};
-use types::{Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex};
+use types::{PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex};
 use vault::{FloorStatus, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
@@ -25,7 +25,7 @@ use crate::pool::CryptoPool;
 use crate::safety::clock_check::{self, BeaconTimes, MaxSignableSlots, REACH_EPOCHS};
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::handover::HandoverTracker;
+use crate::safety::slashable::SigningGuards;
 use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningIoTimers};
 use crate::safety::waits::CallTimer;
 use crate::state::directory::RegistrySnapshot;
@@ -52,12 +52,8 @@ pub(crate) type SignResult = Result<SignatureBytes, WithholdReason>;
 pub(crate) struct DutySigner {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
-    watch: DoppelgangerHandle,
-    freshness: RegistryFreshness,
-    handovers: HandoverTracker,
+    guards: SigningGuards,
     beacon: Option<BeaconNodes>,
-    /// Maps validators to their owners. After a slashing, signing is paused for all validators of that owner.
-    directory: Arc<ArcSwap<RegistrySnapshot>>,
     /// The thread pool for non-urgent signatures, or `None` if a remote signer makes them.
     pool: Option<CryptoPool>,
     /// Measures the duration of slashing protection database writes, including any etcd and remote signer
@@ -76,16 +72,23 @@ impl DutySigner {
         watch: DoppelgangerHandle,
         freshness: RegistryFreshness,
     ) -> Self {
-        let (directory, waits) = (Arc::default(), CallTimer::default());
-        let (handovers, times) = (freshness.handover_tracker(), SigningIoTimers::default());
+        let guards = SigningGuards {
+            clock: Arc::clone(&clock),
+            vault: Arc::clone(&vault),
+            directory: Arc::default(),
+            handovers: freshness.handover_tracker(),
+            freshness,
+            doppelganger: watch,
+        };
+        let times = SigningIoTimers::default();
         vault.set_io_timer(Arc::new(times.clone()));
-        Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
+        Self { vault, clock, guards, beacon: None, pool: None, waits: CallTimer::default(), times }
     }
 
     /// Sets the map from validators to their owners. After a slashing, signing is paused for all validators
     /// of the same owner, and the signer needs this map to refuse their attestations and blocks.
     pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<RegistrySnapshot>>) -> Self {
-        Self { directory, ..self }
+        Self { guards: SigningGuards { directory, ..self.guards }, ..self }
     }
 
     /// Sets the beacon nodes that two safety checks rely on. The signer then refuses attestations and blocks
@@ -99,12 +102,6 @@ impl DutySigner {
     /// and blocks.
     pub(crate) fn with_pool(self, pool: Option<CryptoPool>) -> Self {
         Self { pool, ..self }
-    }
-
-    /// Returns `true` if signing is paused for this validator's owner after a slashing (the slashing brake).
-    fn is_owner_paused(&self, validator: &PublicKeyBytes) -> bool {
-        let directory = self.directory.load();
-        directory.own_validator(validator).is_some_and(|own| self.vault.is_owner_paused(own.owner))
     }
 
     /// Returns the beacon nodes' head slots and clock offsets, against which the local clock is checked
@@ -142,19 +139,6 @@ impl DutySigner {
         })
     }
 
-    /// Returns `true` unless the validator must still wait after its move here from other operators. It waits
-    /// while they could be signing for it on another branch of the chain, where the move never happened.
-    /// `source` is the source epoch of an attestation, and `None` for a block.
-    fn is_handover_complete(
-        &self,
-        signer: Option<&vault::SignerId>,
-        slot: Slot,
-        source: Option<Epoch>,
-    ) -> bool {
-        let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
-        signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
-    }
-
     /// Returns how many key shares are loaded and allowed to sign.
     pub(crate) fn ready_share_count(&self) -> usize {
         self.vault.ready_share_count()
@@ -173,7 +157,7 @@ impl DutySigner {
 
     /// Returns how many validators that moved here from other operators must still wait before they sign.
     pub(crate) fn pending_handover_count(&self) -> usize {
-        self.handovers.waiting_count()
+        self.guards.handovers.waiting_count()
     }
 
     /// Returns the key shares that stopped signing because their slashing protection watermarks could not be

@@ -37,7 +37,7 @@ async fn braked() -> World {
         directory.own.insert(signer.validator, Arc::new(own));
     }
     world.context.directory.store(Arc::new(directory));
-    assert!(world.vault.pause_owner(OWNER, public(52)));
+    assert!(world.vault.pause_owner(OWNER, public(52), None));
     world
 }
 

@@ -12,7 +12,7 @@ use super::unknown_fork::{AHEAD, schedule, world_under};
 use super::*;
 use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
-use crate::safety::doppelganger::EpochTick;
+use crate::safety::doppelganger::Candidate;
 use crate::schedule::ranking::{PriorityUpdater, preferred_subnets};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
@@ -330,11 +330,10 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
         assert_eq!(joined.rank(), rank);
         for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
             let watch = DoppelgangerHandle::new(true);
-            watch.tick(
-                EpochTick { epoch: Epoch(100), is_last_slot: false },
-                &[7, 8].map(ValidatorIndex).into(),
-            );
-            cleared.into_iter().for_each(|index| watch.mark_safe_by_quorum(ValidatorIndex(index)));
+            let candidate = |index| Candidate { index, ..Default::default() };
+            let now = joined.overview().clock.epoch();
+            watch.lock().update(now, &[7, 8].map(ValidatorIndex).map(candidate));
+            cleared.into_iter().for_each(|index| watch.lock().record_quorum(ValidatorIndex(index), now));
             let status = Overview { guards: Arc::new(SafetyState::new(watch)), ..joined.overview() }.status();
             let report = health::judge(status.readiness_problems(3), health::Role::Operator);
             assert_eq!(

@@ -8,12 +8,11 @@ use types::{SignatureBytes, TreeHash, signing};
 
 use super::promise::run;
 use super::*;
-use crate::safety::doppelganger::EpochTick;
+use crate::safety::doppelganger::Candidate;
 
 pub(super) fn watching() -> DoppelgangerHandle {
     let watch = DoppelgangerHandle::new(true);
-    let tick = EpochTick { epoch: Epoch(100), is_last_slot: false };
-    assert!(watch.tick(tick, &[VALIDATOR].into()).is_some());
+    watch.lock().update(Epoch(1_000), &[Candidate { index: VALIDATOR, ..Candidate::default() }]);
     watch
 }
 
@@ -51,7 +50,7 @@ async fn the_quorum_of_its_committee_clears_it() {
     let watch = watching();
     let mut world = World::with(watch.clone()).await;
     assert!(run(&mut world).await[0].signature.is_err());
-    assert!(!watch.is_safe(VALIDATOR));
+    assert!(!watch.lock().may_sign(VALIDATOR, None, Epoch(1_000)));
 
     let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
     let rules = world.context.clock.rules();
@@ -62,5 +61,5 @@ async fn the_quorum_of_its_committee_clears_it() {
     let input = Input::Recombined { stage: Stage::Post, results };
     let id = world.id();
     world.committee.open(CommitteeEvent::Answer { id, input }).await;
-    assert!(watch.is_safe(VALIDATOR));
+    assert!(watch.lock().may_sign(VALIDATOR, None, Epoch(1_000)));
 }

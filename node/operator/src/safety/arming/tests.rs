@@ -45,7 +45,8 @@ impl World {
         let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
         let share = secret.public_key().to_bytes();
         let place = SharePlace { validator: PublicKeyBytes([number; 48]), share };
-        self.armer.arm(vec![ShareToArm { place, secret: ShareKey::Plain(secret), since }], arming)
+        let secret = ShareKey::Plain(secret);
+        self.armer.arm(vec![ShareToArm { place, secret, since, committee_begins: true }], arming)
     }
 
     fn watermarks(&self, number: u8) -> Option<Watermarks> {
@@ -305,4 +306,21 @@ fn a_rebound_share_belongs_to_its_new_validator_alone() {
     let other = SharePlace { validator: PublicKeyBytes([9; 48]), ..place(1) };
     world.armer.rebind(&[other]).unwrap();
     assert_eq!(world.armer.claim(&[place(1), other]).unwrap(), [place(1)]);
+}
+
+#[test]
+fn a_validator_is_watched_through_its_wait_if_its_committee_begins_to_sign() {
+    let world = World::new();
+    let now = world.time_of(world.clock.slot());
+    let after_the_wait = Some(world.clock.epoch().saturating_add(2));
+    for (number, since, committee_begins, from) in
+        [(1, now, true, after_the_wait), (2, now, false, None), (3, Some(0), true, None)]
+    {
+        let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
+        let place =
+            SharePlace { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes() };
+        let share = ShareToArm { place, secret: ShareKey::Plain(secret), since, committee_begins };
+        world.armer.arm(vec![share], Arming::Anew).unwrap();
+        assert_eq!(world.vault.watched_from(&place.validator, types::Address::ZERO), from, "{number}");
+    }
 }

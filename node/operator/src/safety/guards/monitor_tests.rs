@@ -1,11 +1,12 @@
 //! The look at each slot, with a beacon node whose slots take an hour.
 
+use std::time::Duration;
+
 use beacon::{Expectations, Settings, Validator, ValidatorStatus};
 use futures::FutureExt as _;
 use registry::RegistryStatus;
-use test_support::beacon_chain::PATH_LIVENESS;
 use test_support::beacon_node::{
-    Answer, FakeNode, GENESIS, PATH_GENESIS, PATH_SPEC, PATH_SYNCING, SPEC, changed, report,
+    FakeNode, GENESIS, PATH_GENESIS, PATH_SPEC, PATH_SYNCING, SPEC, changed, report,
 };
 use test_support::rules::{chain_rules, mainnet};
 use tokio::sync::watch;
@@ -23,7 +24,9 @@ const HOUR: u64 = 3_600;
 const OWN: ValidatorIndex = ValidatorIndex(7);
 
 /// Our clock is in slot 100, and the beacon node is `behind` by so many slots.
-async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<RegistryStatus>) {
+pub(in crate::safety) async fn monitors(
+    behind: u8,
+) -> (SlotMonitors, FakeNode, watch::Sender<RegistryStatus>) {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let (node, genesis) = (FakeNode::start().await, unix_millis() / 1_000 - 100 * HOUR);
     node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
@@ -113,15 +116,4 @@ async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
         (log.count("has no quorum"), log.count("has a quorum again"))
     });
     assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);
-}
-
-#[tokio::test]
-async fn signs_of_life_are_asked_for_at_the_start_and_then_in_the_last_slot_of_an_epoch() {
-    let (monitors, node, _registry) = monitors(0).await;
-    let watch = &monitors.guards.watch;
-    for (slot, is_live, observed) in [(100, true, true), (158, false, true), (159, false, false)] {
-        node.on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
-        monitors.check_liveness(Slot(slot)).await;
-        assert_eq!(watch.liveness_if_pending(OWN), Some(observed), "slot {slot}");
-    }
 }

@@ -1,6 +1,5 @@
 //! What clears a validator under observation, and what counts in the watch of quorums and of results.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use duty::collector::SignatureId;
@@ -12,7 +11,7 @@ use types::{
     SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use crate::safety::doppelganger::{DoppelgangerHandle, EpochTick, doppelganger_gated_role};
+use crate::safety::doppelganger::{DoppelgangerHandle, doppelganger_gated_role};
 use crate::safety::quorum_watch::QuorumMonitor;
 use crate::safety::results::{DutyFailure, OutcomeTracker};
 use crate::state::directory::{Committee, RegistrySnapshot};
@@ -34,30 +33,8 @@ pub(crate) fn directory() -> RegistrySnapshot {
     directory
 }
 
-/// The last slot of this epoch has come, and the beacon nodes answer for the one before.
-fn round(watch: &DoppelgangerHandle, epoch: u64, is_alive: bool) {
-    let question = watch.tick(EpochTick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
-    watch.on_liveness(question.unwrap().epoch, &[(OWN, is_alive)]);
-}
-
-fn watching() -> DoppelgangerHandle {
-    let watch = DoppelgangerHandle::new(true);
-    round(&watch, 10, false);
-    watch
-}
-
-#[test]
-fn the_two_silent_epochs_must_follow_each_other() {
-    let watch = watching();
-    assert!(watch.is_enabled() && !DoppelgangerHandle::new(false).is_enabled());
-    for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
-        round(&watch, epoch, is_alive);
-        assert_eq!(
-            (watch.liveness_if_pending(OWN), watch.is_safe(OWN)),
-            (observed, observed.is_none()),
-            "{epoch}"
-        );
-    }
+fn is_cleared(watch: &DoppelgangerHandle) -> bool {
+    watch.lock().may_sign(OWN, Some(Epoch(11)), Epoch(11))
 }
 
 #[test]
@@ -68,9 +45,9 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
     ] {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
-        let watch = watching();
-        watch.mark_attesters_safe(&CommitteeSubmission { slot: Slot(352), objects });
-        assert_eq!(watch.is_safe(OWN), clears);
+        let watch = DoppelgangerHandle::default();
+        watch.record_attestations(&CommitteeSubmission { slot: Slot(352), objects }, Epoch(11));
+        assert_eq!(is_cleared(&watch), clears);
     }
 }
 
@@ -78,10 +55,11 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
 fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
     assert_eq!(doppelganger_gated_role(&Signable::Block(block.header())), Some(BeaconRole::Proposer));
-    let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
+    let (watch, proposal) =
+        (DoppelgangerHandle::default(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
-    watch.mark_proposer_safe(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
-    assert!(watch.is_safe(OWN));
+    watch.record_block(&Submission::Block { id: slot, proposal, decided: Box::new(block) }, Epoch(11));
+    assert!(is_cleared(&watch));
 }
 
 #[test]

@@ -10,6 +10,7 @@ use types::{BeaconRole, Root, Slot, ValidatorIndex};
 use vault::{AttestationRequest, Vault};
 
 use super::{AttestationJob, DutySigner, Shares, VaultResult, log_refusals, to_withhold_reason};
+use crate::safety::slashable::Slashable;
 
 /// How often per slot a committee duty checks whether the execution client has verified its head.
 pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
@@ -47,14 +48,14 @@ impl DutySigner {
     /// Makes the partial signatures of decided committee duties, and returns them in the order of `jobs`. All
     /// attestations are checked and recorded in one transaction of the slashing protection database.
     pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<SigningResult>> {
-        let (vault, now, _wait) =
+        let (vault, highest_slot, _wait) =
             (Arc::clone(&self.vault), self.max_signable_slots().attestations, self.waits.start_call());
         let apply_guards = |(signers, request): AttestationJob| {
             let (request, withheld) = self.apply_safety_checks(request, &signers);
             ((signers, request), withheld)
         };
         let (jobs, mut answers): (Vec<_>, Vec<_>) = jobs.into_iter().map(apply_guards).unzip();
-        let signed = tokio::task::spawn_blocking(move || sign_with_vault(&vault, now, &jobs)).await;
+        let signed = tokio::task::spawn_blocking(move || sign_with_vault(&vault, highest_slot, &jobs)).await;
         for (job, signed) in signed.unwrap_or_default() {
             if let Some(answers) = answers.get_mut(job) {
                 answers.push(signed);
@@ -71,39 +72,32 @@ impl DutySigner {
         request: SignRequest,
         signers: &Shares,
     ) -> (SignRequest, Vec<SigningResult>) {
-        let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
-        let guard = |validator, source| {
-            let signer = signers.get(&validator);
-            if signer.is_some_and(|signer| self.is_owner_paused(&signer.validator)) {
-                Some(WithholdReason::SlashingBrake)
-            } else if is_unverified {
-                Some(WithholdReason::HeadUnverified)
-            } else if signer
-                .is_some_and(|signer| !self.freshness.is_fresh_for_validator(slot, &signer.validator))
-            {
-                Some(WithholdReason::RegistryTooOld)
-            } else if !self.is_handover_complete(signer, slot, Some(source)) {
-                Some(WithholdReason::HeldAfterMove)
-            } else {
-                (!self.watch.is_safe(validator)).then_some(WithholdReason::Doppelganger)
-            }
-        };
-        // Sync committee messages are not slashable, so we refuse to sign them only if their head block is
-        // optimistic.
-        let sync_guard = is_unverified.then_some(WithholdReason::HeadUnverified);
-        let (mut tasks, mut withheld) = (Vec::new(), Vec::new());
+        let is_unverified = self.has_optimistic_block(&request);
+        let mut tasks = Vec::new();
+        let mut withheld = Vec::new();
         for task in request.tasks {
-            let (role, why) = match task.object {
+            let validator = task.validator;
+            let Some(signer) = signers.get(&validator).copied() else { continue };
+            let (role, verdict) = match task.object {
                 SigningObject::Attestation(data) => {
-                    (BeaconRole::Attester, guard(task.validator, data.source.epoch))
+                    let message = Slashable {
+                        validator,
+                        signer,
+                        duty_slot: request.slot,
+                        slot: data.slot,
+                        source: Some(data.source.epoch),
+                        is_unverified,
+                    };
+                    (BeaconRole::Attester, self.guards.check_slashable(message))
                 }
-                SigningObject::SyncMessage(_) => (BeaconRole::SyncCommittee, sync_guard),
+                SigningObject::SyncMessage(_) if is_unverified => {
+                    (BeaconRole::SyncCommittee, Err(WithholdReason::HeadUnverified))
+                }
+                SigningObject::SyncMessage(_) => (BeaconRole::SyncCommittee, Ok(())),
             };
-            match why {
-                None => tasks.push(task),
-                Some(why) => {
-                    withheld.push(SigningResult { validator: task.validator, role, signature: Err(why) });
-                }
+            match verdict {
+                Ok(()) => tasks.push(task),
+                Err(why) => withheld.push(SigningResult { validator, role, signature: Err(why) }),
             }
         }
         (SignRequest { tasks, ..request }, withheld)
@@ -116,7 +110,11 @@ type JobValidator = (usize, ValidatorIndex);
 
 /// Signs all attestations and sync committee messages of `jobs`, blocking the thread. Each result comes with
 /// the index of its job.
-fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, SigningResult)> {
+fn sign_with_vault(
+    vault: &Vault,
+    highest_slot: Slot,
+    jobs: &[AttestationJob],
+) -> Vec<(usize, SigningResult)> {
     let (mut attesters, mut requests) = (Vec::new(), Vec::new());
     let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::SignerId>)> = BTreeMap::new();
     for (job, (signers, request)) in jobs.iter().enumerate() {
@@ -135,7 +133,7 @@ fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(us
             }
         }
     }
-    let mut signed = sign_attestations(vault, now, attesters, &requests);
+    let mut signed = sign_attestations(vault, highest_slot, attesters, &requests);
     for ((slot, block), (members, keys)) in by_block {
         let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
@@ -150,12 +148,12 @@ fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(us
 /// Checks and records each attestation in the slashing protection database, and signs those that it approves.
 fn sign_attestations(
     vault: &Vault,
-    now: Slot,
+    highest_slot: Slot,
     attesters: Vec<JobValidator>,
     requests: &[AttestationRequest],
 ) -> Vec<(usize, SigningResult)> {
     let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
-    let answers = vault.permit_attestations(now, requests);
+    let answers = vault.permit_attestations(highest_slot, requests);
     log_refusals("attestations", &answers);
     for (validator, permit) in attesters.into_iter().zip(answers) {
         match permit {

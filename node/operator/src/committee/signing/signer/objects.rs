@@ -1,16 +1,15 @@
 //! Signs blocks and all objects other than attestations and sync committee messages. Of these, only blocks
 //! are slashable and need the approval of slashing protection.
 
-use std::sync::Arc;
-
 use duty::WithholdReason;
 use duty::runner::{SignTask, Signable, VersionedAggregate};
 use types::Slot;
-use vault::{BlockRequest, NonSlashable, NonSlashableRequest, Vault};
+use vault::{BlockRequest, NonSlashable, NonSlashableRequest, SignerId, Vault};
 
 use super::{DutySigner, SignJob, SignResult, VaultResult, log_refusals, to_withhold_reason};
 use crate::pool::Priority;
 use crate::safety::doppelganger::doppelganger_gated_role;
+use crate::safety::slashable::Slashable;
 
 impl DutySigner {
     /// Makes the partial signatures of one urgent duty's objects, such as a block or a RANDAO reveal, and
@@ -36,58 +35,45 @@ impl DutySigner {
         &self,
         requests: Vec<SignJob>,
     ) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
-        let (vault, now) = (Arc::clone(&self.vault), self.max_signable_slots().blocks);
-        let tasks = requests.iter().flat_map(|(_, request)| &request.tasks);
-        let head_of =
-            |task: &SignTask| Some((task.object.head_block_root()?, task.object.vouches_for_payload()));
-        let unverified: Vec<_> = tasks
-            .filter_map(head_of)
-            .filter(|(head, with_payload)| self.is_optimistic(*head, *with_payload))
-            .collect();
         let signer = self.clone();
-        let mut moved = Vec::new();
-        for (signers, request) in &requests {
-            let is_held = |task: &&SignTask| {
-                matches!(&task.object, Signable::Block(header)
-                    if !self.is_handover_complete(signers.get(&task.validator), header.slot, None))
-            };
-            moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
+        let highest_slot = self.max_signable_slots().blocks;
+        move || sign_with_vault(&signer, highest_slot, &requests)
+    }
+
+    /// Applies the guards to one object of a duty in `duty_slot`.
+    fn check_object(&self, task: &SignTask, signer: SignerId, duty_slot: Slot) -> Result<(), WithholdReason> {
+        let validator = task.validator;
+        let head = task.object.head_block_root();
+        let is_unverified =
+            head.is_some_and(|head| self.is_optimistic(head, task.object.vouches_for_payload()));
+        if let Signable::Block(header) = &task.object {
+            let slot = header.slot;
+            self.guards.check_slashable(Slashable {
+                validator,
+                signer,
+                duty_slot,
+                slot,
+                source: None,
+                is_unverified,
+            })
+        } else if is_unverified {
+            Err(WithholdReason::HeadUnverified)
+        } else if doppelganger_gated_role(&task.object).is_some() {
+            self.guards.check_watched(validator, &signer, duty_slot)
+        } else {
+            Ok(())
         }
-        let withheld = move |task: &SignTask, duty: Slot| {
-            if matches!(task.object, Signable::Block(_)) && signer.is_owner_paused(&task.public_key) {
-                return Some(WithholdReason::SlashingBrake);
-            }
-            if head_of(task).is_some_and(|head| unverified.contains(&head)) {
-                return Some(WithholdReason::HeadUnverified);
-            }
-            // Sign a block only if our copy of the SSV registry is fresh enough to show that the validator is
-            // still ours. The decided block may have a later slot than its duty, so check for the later of
-            // the two slots.
-            if let Signable::Block(header) = &task.object
-                && !signer.freshness.is_fresh_for_validator(duty.max(header.slot), &task.public_key)
-            {
-                return Some(WithholdReason::RegistryTooOld);
-            }
-            if matches!(task.object, Signable::Block(_)) && moved.contains(&task.validator) {
-                return Some(WithholdReason::HeldAfterMove);
-            }
-            let is_held_back =
-                doppelganger_gated_role(&task.object).is_some() && !signer.watch.is_safe(task.validator);
-            is_held_back.then_some(WithholdReason::Doppelganger)
-        };
-        move || sign_with_vault(&vault, withheld, now, &requests)
     }
 }
 
 /// Signs each requested object (a block, RANDAO reveal, exit and so on) with its key share in the vault,
-/// unless the `withheld` callback returns a reason to refuse. Returns one result per object of each job, in
-/// order.
+/// unless a guard withholds it. Returns one result per object of each job, in order.
 fn sign_with_vault(
-    vault: &Vault,
-    withheld: impl Fn(&SignTask, Slot) -> Option<WithholdReason>,
-    now: Slot,
+    duty_signer: &DutySigner,
+    highest_slot: Slot,
     requests: &[SignJob],
 ) -> Vec<Vec<SignResult>> {
+    let vault = &duty_signer.vault;
     let none = |(_, request): &SignJob| vec![Err(WithholdReason::Refused); request.tasks.len()];
     let mut answers: Vec<Vec<SignResult>> = requests.iter().map(none).collect();
     let mut answer = |(job, task): (usize, usize), answer| {
@@ -103,7 +89,7 @@ fn sign_with_vault(
     });
     for (position, signers, slot, task) in tasks {
         let Some(signer) = signers.get(&task.validator).copied() else { continue };
-        if let Some(why) = withheld(task, slot) {
+        if let Err(why) = duty_signer.check_object(task, signer, slot) {
             answer(position, Err(why));
         } else if let Signable::Block(header) = &task.object {
             block_positions.push(position);
@@ -113,7 +99,7 @@ fn sign_with_vault(
             objects.push(NonSlashableRequest { signer, slot, object });
         }
     }
-    let (objects, blocks) = (vault.sign_non_slashable(&objects), sign_blocks(vault, now, &blocks));
+    let (objects, blocks) = (vault.sign_non_slashable(&objects), sign_blocks(vault, highest_slot, &blocks));
     log_refusals("objects", &objects);
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
@@ -124,9 +110,9 @@ fn sign_with_vault(
 }
 
 /// Checks and records each block in the slashing protection database, and signs those that it approves.
-fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultResult> {
+fn sign_blocks(vault: &Vault, highest_slot: Slot, blocks: &[BlockRequest]) -> Vec<VaultResult> {
     let sign = |permit| vault.sign_permitted(vec![permit]).pop().unwrap_or(Err(vault::SignRefusal::NotArmed));
-    vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
+    vault.permit_blocks(highest_slot, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
 }
 
 /// Converts an object to be signed, such as a RANDAO reveal or an exit, to the key vault's type. Returns

@@ -1,0 +1,228 @@
+//! The rule on paper. The validator is registered in epoch 10, so its wait ends with epoch 11.
+
+use super::*;
+
+const A: ValidatorIndex = ValidatorIndex(7);
+const B: ValidatorIndex = ValidatorIndex(9);
+const FROM: Option<Epoch> = Some(Epoch(12));
+const RUNNING: Candidate =
+    Candidate { index: A, activation: Epoch(0), watched_from: None, former_until: None };
+const NEW: Candidate = Candidate { watched_from: FROM, ..RUNNING };
+
+fn watching(candidate: Candidate) -> Doppelganger {
+    let mut rule = Doppelganger::default();
+    rule.update(Epoch(10), &[candidate]);
+    rule
+}
+
+fn started(candidates: &[Candidate]) -> Doppelganger {
+    let mut rule = Doppelganger { checks_start: true, ..Doppelganger::default() };
+    rule.update(Epoch(10), candidates);
+    rule
+}
+
+/// The liveness of an epoch that is over.
+fn tell(rule: &mut Doppelganger, epoch: u64, is_live: bool) {
+    rule.record_sighting(A, Sighting { epoch: Epoch(epoch), is_live, current_until: Some(Epoch(epoch + 1)) });
+}
+
+/// The first epoch in which it signs if it is live in these.
+fn first_signature(mut rule: Doppelganger, candidate: Candidate, live: &[u64]) -> Option<u64> {
+    (10..30).find(|now| {
+        tell(&mut rule, now - 1, live.contains(&(now - 1)));
+        rule.update(Epoch(*now), &[candidate]);
+        rule.may_sign(A, candidate.watched_from, Epoch(*now))
+    })
+}
+
+#[test]
+fn a_new_validator_signs_when_its_wait_is_over_and_it_was_silent_for_two_epochs() {
+    let always: Vec<_> = (0..30).collect();
+    for (live, first) in [
+        (&[][..], Some(12)),
+        (&[9], Some(12)),
+        (&[9, 10], Some(13)),
+        (&[11], Some(14)),
+        (&[10, 12, 14], Some(17)),
+        (&always, None),
+    ] {
+        assert_eq!(first_signature(watching(NEW), NEW, live), first, "{live:?}");
+    }
+}
+
+#[test]
+fn former_operators_cost_nothing_if_they_stop_with_the_move() {
+    let moved = Candidate { former_until: Some(Epoch(11)), ..NEW };
+    for (live, first) in [(&[9, 10][..], 12), (&[10, 11], 13), (&[10, 11, 12], 15)] {
+        assert_eq!(first_signature(watching(moved), moved, live), Some(first), "{live:?}");
+    }
+}
+
+#[test]
+fn signatures_from_before_a_liquidation_explain_their_epoch() {
+    let by_quorum: fn(&mut Doppelganger) = |rule| rule.record_quorum(A, Epoch(10));
+    for sign in [by_quorum, |rule| rule.record_signature(A, None, Epoch(10))] {
+        for (live, first) in [(10, 12), (11, 14)] {
+            let mut rule = watching(RUNNING);
+            sign(&mut rule);
+            rule.update(Epoch(10), &[]);
+            assert_eq!(first_signature(rule, NEW, &[live]), Some(first));
+        }
+    }
+}
+
+#[test]
+fn who_has_left_is_forgotten() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 10, true);
+    rule.record_quorum(B, Epoch(10));
+    for (now, kept) in [(14, 1), (15, 0)] {
+        rule.update(Epoch(now), &[]);
+        assert_eq!(rule.validators.len(), kept);
+    }
+}
+
+#[test]
+fn without_a_fresh_answer_about_the_end_of_the_wait_nothing_is_signed() {
+    assert!(Doppelganger::default().may_sign(A, None, Epoch(12)));
+    assert!(!Doppelganger::default().may_sign(A, FROM, Epoch(12)), "the vault's watch holds at once");
+    let mut rule = watching(NEW);
+    rule.record_sighting(A, Sighting { epoch: Epoch(10), is_live: false, current_until: Some(Epoch(13)) });
+    rule.record_sighting(A, Sighting { epoch: Epoch(11), is_live: false, current_until: None });
+    assert!(!rule.may_sign(A, FROM, Epoch(12)), "an epoch that is not over is not silent");
+    assert_eq!([11, 12].map(|now| rule.lacks_answer(Epoch(now))), [false, true]);
+    assert_eq!([10, 11].map(|epoch| rule.not_told_since(Epoch(epoch)).len()), [0, 1]);
+    tell(&mut rule, 11, false);
+    assert_eq!([11, 12, 13, 14].map(|now| rule.may_sign(A, FROM, Epoch(now))), [false, true, true, false]);
+    assert!(!rule.lacks_answer(Epoch(12)));
+}
+
+#[test]
+fn a_sighting_counts_at_once_and_no_later_answer_takes_it_back() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 11, false);
+    rule.record_sighting(A, Sighting { epoch: Epoch(12), is_live: true, current_until: None });
+    assert!(!rule.may_sign(A, FROM, Epoch(12)) && !rule.lacks_answer(Epoch(13)));
+    assert_eq!([12, 13].map(|epoch| rule.not_seen_since(Epoch(epoch)).len()), [0, 1]);
+    tell(&mut rule, 12, false);
+    tell(&mut rule, 13, false);
+    assert!(!rule.may_sign(A, FROM, Epoch(14)));
+}
+
+#[test]
+fn one_capstan_among_go_nodes_signs_once_it_hears_them() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 11, true);
+    assert!(!rule.may_sign(A, FROM, Epoch(12)));
+    rule.record_quorum(A, Epoch(12));
+    assert!(rule.may_sign(A, FROM, Epoch(12)));
+    assert_eq!(rule.closing_quorum(&NEW), FROM);
+    assert!(rule.not_seen_since(Epoch(12)).is_empty());
+}
+
+#[test]
+fn a_quorum_within_the_pause_explains_its_epoch_and_closes_no_watch() {
+    assert_eq!(end_of_pause(Epoch(9)), Epoch(12));
+    for (quorum, first) in [(10, 14), (11, 12)] {
+        let mut rule = watching(NEW);
+        rule.record_quorum(A, Epoch(quorum));
+        assert_eq!(rule.closing_quorum(&NEW), None);
+        assert_eq!(first_signature(rule, NEW, &[10, 11]), Some(first));
+    }
+}
+
+#[test]
+fn an_operator_that_overlooked_the_second_signer_once_stops_again() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 11, false);
+    let signs = [12, 13, 14].map(|now| {
+        let may_sign = rule.may_sign(A, FROM, Epoch(now));
+        rule.record_signature(A, FROM, Epoch(now));
+        tell(&mut rule, now, true);
+        may_sign
+    });
+    assert_eq!(signs, [true, true, false]);
+}
+
+#[test]
+fn the_wait_is_no_news_and_only_a_certain_second_signer_pages() {
+    let mut rule = watching(NEW);
+    let mut seen = Vec::new();
+    for now in 11..=15 {
+        tell(&mut rule, now - 1, now <= 13);
+        rule.update(Epoch(now), &[NEW, Candidate { index: B, ..RUNNING }]);
+        let status = rule.status(Epoch(now));
+        assert_eq!(rule.liveness_if_withheld(A, Epoch(now)), status.map(|_| true));
+        seen.push(status);
+    }
+    let live = DoppelgangerStatus { watched: 1, alive: 1, ..DoppelgangerStatus::default() };
+    let held = DoppelgangerStatus { elsewhere: 1, first_elsewhere: Some(A), ..live };
+    assert_eq!(seen, [None, Some(live), Some(held), Some(held), None]);
+}
+
+#[test]
+fn a_sighting_from_before_this_node_could_hear_the_committee_pages_nobody() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 11, true);
+    assert_eq!(rule.status(Epoch(13)).unwrap().elsewhere, 0);
+    tell(&mut rule, 12, true);
+    assert_eq!([12, 13].map(|now| rule.status(Epoch(now)).unwrap().elsewhere), [0, 1]);
+}
+
+#[test]
+fn beacon_nodes_that_do_not_tell_are_named_while_that_holds_a_validator() {
+    let mut rule = watching(NEW);
+    let is_named = |rule: &Doppelganger| rule.status(Epoch(12)).unwrap().is_unanswered;
+    assert!(!is_named(&rule));
+    assert!(!rule.set_query_failed(true) && rule.set_query_failed(true));
+    assert!(is_named(&rule));
+    assert_eq!(rule.liveness_if_withheld(A, Epoch(12)), Some(false));
+    tell(&mut rule, 11, true);
+    assert!(!is_named(&rule));
+}
+
+#[test]
+fn with_the_setting_every_start_is_checked() {
+    assert!(!started(&[]).may_sign(A, None, Epoch(20)), "nothing is known of it");
+    assert_eq!(started(&[]).status(Epoch(10)), Some(DoppelgangerStatus::default()));
+    let pending = Candidate { activation: Epoch(11), ..NEW };
+    for (candidate, live, first) in
+        [(RUNNING, &[9][..], 12), (RUNNING, &[10], 13), (NEW, &[], 12), (pending, &[], 13)]
+    {
+        assert_eq!(first_signature(started(&[candidate]), candidate, live), Some(first), "{candidate:?}");
+    }
+    let status = started(&[RUNNING, Candidate { index: B, ..NEW }]).status(Epoch(10)).unwrap();
+    assert_eq!((status.watched, status.after_start), (2, 1));
+    assert_eq!(started(&[RUNNING]).status(Epoch(10)).unwrap().after_start, 1);
+}
+
+#[test]
+fn the_check_of_a_start_ends_for_good_by_silence_or_by_a_quorum() {
+    let mut silent = started(&[RUNNING]);
+    tell(&mut silent, 11, false);
+    silent.update(Epoch(12), &[RUNNING]);
+    let mut heard = started(&[RUNNING]);
+    heard.record_quorum(A, Epoch(10));
+    for rule in [silent, heard] {
+        assert!(rule.may_sign(A, None, Epoch(20)));
+        assert_eq!([A, B].map(|index| rule.waits_after_start(index)), [Some(false), None]);
+    }
+}
+
+#[test]
+fn a_standby_inherits_only_that_the_same_validators_have_passed_a_start() {
+    let mut active = started(&[RUNNING]);
+    assert_eq!([active.passed_start_check(), Doppelganger::default().passed_start_check()], [None, None]);
+    active.record_quorum(A, Epoch(10));
+    let other = Candidate { index: B, ..RUNNING };
+    for (candidates, signs) in [(&[RUNNING][..], true), (&[RUNNING, other], false), (&[NEW], false)] {
+        let mut standby = started(candidates);
+        standby.inherit_start_check(active.passed_start_check().unwrap());
+        assert_eq!(standby.may_sign(A, candidates[0].watched_from, Epoch(11)), signs, "{candidates:?}");
+    }
+}
+
+#[test]
+fn selection_proofs_are_signed_under_observation() {
+    assert_eq!(doppelganger_gated_role(&Signable::SlotSelection(types::Slot(1))), None);
+}

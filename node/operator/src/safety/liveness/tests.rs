@@ -1,0 +1,142 @@
+//! The looks, with a beacon node whose slots take an hour. The clock is in slot 100, of epoch 3.
+
+use test_support::beacon_chain::PATH_LIVENESS;
+use test_support::beacon_node::{Answer, FakeNode};
+use types::Address;
+
+use super::*;
+use crate::safety::guards::monitor_tests::monitors;
+use crate::safety::tests::log::Log;
+
+const OWN: ValidatorIndex = ValidatorIndex(7);
+const OWNER: Address = RegistrySnapshot::PAYING_OWNER;
+const PATH_REWARDS: &str = "/eth/v1/beacon/rewards/attestations/";
+
+struct World {
+    watch: LivenessWatch,
+    node: FakeNode,
+    key: PublicKeyBytes,
+}
+
+impl World {
+    async fn new(from: Option<u64>) -> Self {
+        let (monitors, node, _registry) = monitors(0).await;
+        let (vault, _) = Vault::on_faulty_disk(Arc::clone(monitors.clock.rules())).unwrap();
+        node.on(PATH_REWARDS, Answer::Json(404, "{}".to_owned()));
+        let key = monitors.directory.load().own_validators().next().unwrap().public_key;
+        vault.open_watches(&Vec::from_iter(from.map(|from| (key, Epoch(from))))).unwrap();
+        let watch = LivenessWatch {
+            clock: monitors.clock,
+            beacon: monitors.beacon,
+            statuses: monitors.statuses,
+            directory: monitors.directory,
+            freshness: monitors.freshness,
+            vault: Arc::new(vault),
+            rule: DoppelgangerHandle::default(),
+            lease: None,
+            recalled: BTreeSet::new(),
+        };
+        Self { watch, node, key }
+    }
+
+    fn say_live(&self, is_live: bool) {
+        self.node
+            .on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
+    }
+
+    fn say_reward(&self, reward: i64) {
+        let row = format!(r#"{{"validator_index":"7","source":"{reward}","target":"{reward}"}}"#);
+        self.node.on(PATH_REWARDS, Answer::ok(&format!(r#"{{"data":{{"total_rewards":[{row}]}}}}"#)));
+    }
+
+    fn may_sign(&self, epoch: u64) -> bool {
+        self.watch.rule.lock().may_sign(OWN, self.watch.vault.watched_from(&self.key, OWNER), Epoch(epoch))
+    }
+}
+
+#[tokio::test]
+async fn with_nobody_watched_nothing_is_asked() {
+    let mut world = World::new(None).await;
+    world.watch.look(Slot(100), true).await;
+    assert!(world.node.seen(PATH_LIVENESS).is_empty() && world.may_sign(3) && !world.watch.lacks_answer());
+}
+
+#[tokio::test]
+async fn the_answer_is_there_when_the_wait_ends() {
+    let mut world = World::new(Some(4)).await;
+    world.say_live(false);
+    for (slot, is_late, may_sign) in [(126, true, false), (127, false, false), (127, true, true)] {
+        world.watch.look(Slot(slot), is_late).await;
+        assert_eq!(world.may_sign(4), may_sign, "slot {slot}");
+    }
+}
+
+#[tokio::test]
+async fn a_live_validator_is_held_and_told_of_once_an_epoch() {
+    let mut world = World::new(Some(3)).await;
+    let log = Log::start();
+    world.say_live(true);
+    for _ in 0..2 {
+        world.watch.look(Slot(100), true).await;
+        assert!(!world.may_sign(3));
+        assert_eq!((world.node.seen(PATH_LIVENESS).len(), log.count("validator is live")), (2, 2));
+    }
+}
+
+#[tokio::test]
+async fn without_liveness_the_chain_tells_an_epoch_later() {
+    for (reward, may_sign) in [(-9, true), (9, false)] {
+        let mut world = World::new(Some(2)).await;
+        let log = Log::start();
+        world.node.on(PATH_LIVENESS, Answer::Json(400, "{}".to_owned()));
+        world.watch.look(Slot(100), true).await;
+        assert!(!world.may_sign(3) && world.watch.lacks_answer(), "nobody tells");
+        assert!(world.watch.rule.lock().status(Epoch(3)).unwrap().is_unanswered);
+        world.say_reward(reward);
+        world.watch.look(Slot(100), true).await;
+        assert_eq!((world.may_sign(3), world.may_sign(4)), (may_sign, may_sign));
+        assert_eq!(log.count("no beacon node reports validator liveness"), 1);
+    }
+}
+
+#[tokio::test]
+async fn an_answer_without_the_validator_is_none() {
+    let mut world = World::new(Some(3)).await;
+    world.node.on(PATH_LIVENESS, Answer::ok(r#"{"data":[]}"#));
+    world.watch.look(Slot(100), true).await;
+    assert!(world.watch.rule.lock().status(Epoch(3)).unwrap().is_unanswered);
+}
+
+#[tokio::test]
+async fn before_its_activation_a_validator_is_silent_without_a_question() {
+    let mut world = World::new(Some(2)).await;
+    let status = world.watch.statuses.get(&world.key).unwrap();
+    world.watch.statuses.remove(&[world.key]);
+    assert!(world.watch.lacks_answer(), "its status is awaited");
+    let pending = beacon::ValidatorStatus::PendingQueued;
+    world.watch.statuses.add(&[beacon::Validator { status: pending, activation_epoch: Epoch(4), ..status }]);
+    world.watch.look(Slot(127), true).await;
+    assert!(world.may_sign(4) && world.node.seen(PATH_LIVENESS).is_empty());
+}
+
+#[tokio::test]
+async fn only_a_quorum_after_the_wait_closes_the_stored_watch() {
+    let mut world = World::new(Some(3)).await;
+    world.say_live(false);
+    for (quorum, from) in [(2, Some(Epoch(3))), (3, None)] {
+        world.watch.rule.lock().record_quorum(OWN, Epoch(quorum));
+        world.watch.look(Slot(100), true).await;
+        assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), from);
+    }
+}
+
+#[tokio::test]
+async fn the_task_looks_at_once_and_then_five_sixths_into_the_slot() {
+    let world = World::new(Some(3)).await;
+    assert!(world.watch.is_late_in(Slot(99)) && !world.watch.is_late_in(Slot(100)));
+    assert!((2_900_000..=3_000_000).contains(&world.watch.millis_to_next_look()));
+    world.say_live(false);
+    let task = tokio::spawn(world.watch.run());
+    world.node.wait_for(PATH_LIVENESS, 2).await;
+    task.abort();
+}
