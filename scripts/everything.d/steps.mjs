@@ -190,6 +190,7 @@ const SLICES = {
   ],
   ...Object.fromEntries([1, 2, 3, 4].map(seeds).map((step) => [step.name, [step]])),
   laws: [script("laws", 28, "scripts/simulate --laws 0..2500", { ...SIMULATOR, closing: /^\d+ violations$/ })],
+  "second-signer": [script("second-signer", 15, "scripts/simulate --seeds 1000000000..1000012500 --keep-going --fixtures .everything", { ...SIMULATOR, closing: /^\d+ violations$/ })],
   searches: [script("defects", 20, "scripts/simulate --defects", SIMULATOR), script("models", 14, "scripts/models", { tested: ["models"], paths: ["node/duty/tests/common"] })],
   mutants: [script("mutants", 30, "scripts/mutants", { tested: ["qbft", "vault", "duty", "operator"] })],
   inputs: [

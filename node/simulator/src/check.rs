@@ -7,6 +7,7 @@ mod exemptions;
 mod leaders;
 mod overload;
 mod premises;
+mod second_signer;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -113,7 +114,7 @@ const NEEDS: [(&str, &[&str]); 49] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 24] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 25] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -140,6 +141,9 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
         ("blocks are owed and judged as worked out on paper", &blocks::fates),
         ("overloaded operators attest late, also through Go nodes", &overload::recovery),
+        ("a second signer is not joined, and without the rule it is", &|| {
+            second_signer::holds_and_is_needed(search)
+        }),
         ("a spare or a neighbour costs no duty", &|| laws::run(search, 0..LAW_SEEDS)),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
@@ -301,7 +305,9 @@ pub fn defects(search: Search) -> Result<()> {
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
     let single = injection::defects()
-        .filter(|defect| !defect.is_masked && ![laws::RULE, overload::RULE].contains(&defect.rule))
+        .filter(|defect| {
+            !defect.is_masked && ![laws::RULE, overload::RULE, second_signer::RULE].contains(&defect.rule)
+        })
         .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
     let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
     for (names, rule, only) in single.chain(combined) {

@@ -64,6 +64,7 @@ pub const GO_HABITS: &[(&str, &str)] = &[
     ("first-round-left-by-the-timer", "is_go"),
     ("wrong-payee-proposed", "is_go"),
     ("payload-left-to-the-leader", "is_go"),
+    ("second-signer-ignored", "is_go"),
 ];
 
 pub const PROBES: &[Probe] = &[
@@ -811,6 +812,22 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/consensus/congestion.rs",
         sound: "self.is_relayed(run.id, round)",
         broken: "true",
+        is_masked: false,
+    },
+    Defect {
+        name: "second-signer-ignored",
+        rule: "second signer",
+        file: "vault/src/watch.rs",
+        sound: "(row.closed < from).then_some(from)",
+        broken: "None::<Epoch>",
+        is_masked: false,
+    },
+    Defect {
+        name: "second-signer-ignored",
+        rule: "second signer",
+        file: "vault/src/brake.rs",
+        sound: "pause.holds_in(epoch)",
+        broken: "false",
         is_masked: false,
     },
 ];

@@ -9,7 +9,7 @@ use futures::FutureExt;
 use crate::executor::{self, host, now};
 use crate::injection::{CLIENTS, INJECTION, Injection};
 use crate::invariants::{
-    Invariant, VIOLATION, Violation, blocks, ledger, liveness, readiness, require, violate,
+    Invariant, VIOLATION, Violation, blocks, ledger, liveness, readiness, require, second_signer, violate,
 };
 use crate::keys;
 use crate::report::Totals;
@@ -77,6 +77,7 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
             check_nodes(world);
             liveness::check(world);
             blocks::check(world);
+            second_signer::check(world);
         });
     }));
     IS_RUNNING.set(false);

@@ -12,7 +12,7 @@ use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
 use crate::invariants::possible::Owed;
 use crate::invariants::slashing::Signed;
-use crate::scenario::{Choice, Client, Committee, Kind, Premise, Risk, SLOT_MS, SLOTS_PER_EPOCH};
+use crate::scenario::{Choice, Client, Committee, Kind, Occasion, Premise, Risk, SLOT_MS, SLOTS_PER_EPOCH};
 use crate::theory;
 use crate::world::World;
 
@@ -48,6 +48,10 @@ pub struct Totals {
     standby: u64,
     takeovers: u64,
     remote_signer: u64,
+    /// Histories with a watch, by its occasion and whether a second signer runs.
+    watches: BTreeMap<(Occasion, bool), u64>,
+    /// Those in which it was slashable before anything showed it.
+    slashed_unseen: u64,
     sizes: BTreeMap<u64, u64>,
     by_latency: Table,
     by_loss: Table,
@@ -124,6 +128,12 @@ impl Totals {
             standby: scenario.has(Choice::Standby).into(),
             takeovers: world.etcd.takeovers,
             remote_signer: scenario.has(Choice::RemoteSigner).into(),
+            watches: scenario
+                .second_signer
+                .iter()
+                .map(|it| ((it.occasion, !it.epochs.is_empty()), 1))
+                .collect(),
+            slashed_unseen: world.signatures.is_slashed_unseen.into(),
             sizes: [(scenario.size, 1)].into(),
             ..Self::default()
         };
@@ -183,6 +193,8 @@ impl Totals {
         self.standby += other.standby;
         self.takeovers += other.takeovers;
         self.remote_signer += other.remote_signer;
+        self.slashed_unseen += other.slashed_unseen;
+        add_all(&mut self.watches, other.watches);
         add_all(&mut self.submitted, other.submitted);
         add_all(&mut self.exemptions, other.exemptions);
         add_all(&mut self.blocks, other.blocks);
@@ -214,8 +226,25 @@ impl Totals {
             exemption::ceiling(self.histories),
             self.exemptions
         );
+        self.print_watches();
         self.print_premises();
         self.print_blocks();
+    }
+
+    fn print_watches(&self) {
+        if self.watches.is_empty() {
+            return;
+        }
+        println!("\n| Occasion | With a second signer | Without |\n|---|---|---|");
+        for occasion in [Occasion::Registration, Occasion::Reactivation, Occasion::Slashing] {
+            let [with, without] =
+                [true, false].map(|runs| *self.watches.get(&(occasion, runs)).unwrap_or(&0));
+            println!("| `{occasion:?}` | {with} | {without} |");
+        }
+        println!(
+            "\n{} histories have a pair from before anything showed the second signer",
+            self.slashed_unseen
+        );
     }
 
     fn print_premises(&self) {

@@ -33,6 +33,7 @@ fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
         lost_registry: Vec::new(),
         beacon_nodes: Vec::new(),
         neighbour: None,
+        second_signer: None,
         settings: Vec::new(),
         setups: (1..=4).map(|operator| Setup { operator, client, building_ms, ..Setup::default() }).collect(),
         reorg: None,

@@ -37,6 +37,7 @@ fn scenario(gloas: Activation, size: u64, settings: Vec<Settings>, incidents: Ve
         lost_registry: Vec::new(),
         beacon_nodes: Vec::new(),
         neighbour: None,
+        second_signer: None,
         settings,
         setups: Vec::new(),
         reorg: None,

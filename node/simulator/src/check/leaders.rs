@@ -42,6 +42,7 @@ pub(super) fn scenario(size: u64, gloas: Activation) -> Scenario {
         lost_registry: Vec::new(),
         beacon_nodes: Vec::new(),
         neighbour: None,
+        second_signer: None,
         settings: Vec::new(),
         setups: Vec::new(),
         reorg: None,

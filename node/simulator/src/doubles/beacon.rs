@@ -222,6 +222,17 @@ impl BeaconNodes {
         })
     }
 
+    pub async fn liveness(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<Vec<(ValidatorIndex, bool)>> {
+        if of.is_empty() {
+            return Ok(Vec::new());
+        }
+        ask(|world| world.liveness(epoch, of)).await?.map_or_else(unavailable, Ok)
+    }
+
+    pub async fn attested(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<Vec<(ValidatorIndex, bool)>> {
+        ask(|world| world.attested(epoch, of)).await?.map_or_else(unavailable, Ok)
+    }
+
     pub fn is_unverified(&self, block: Root) -> bool {
         world::with(|world| world.is_unverified(block))
     }
@@ -430,10 +441,6 @@ impl BeaconNodes {
     }
 
     pub async fn committees(&self, _: Slot) -> Answer<Vec<Vec<ValidatorIndex>>> {
-        unavailable()
-    }
-
-    pub async fn liveness(&self, _: Epoch, _: &[ValidatorIndex]) -> Answer<Vec<(ValidatorIndex, bool)>> {
         unavailable()
     }
 }

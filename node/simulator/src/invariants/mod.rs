@@ -12,6 +12,7 @@ pub mod liveness;
 pub mod possible;
 pub mod readiness;
 pub mod repetition;
+pub mod second_signer;
 pub mod slashing;
 pub mod verified;
 

@@ -57,6 +57,8 @@ pub struct Signatures {
     signers: BTreeMap<(u64, Committee, Root), BTreeSet<u64>>,
     /// The pairs outside the premises, each with its validator and signing roots.
     pub counted: BTreeSet<(Premise, Signed, u64, [Root; 2])>,
+    /// The committee signed beside a second signer that nothing had shown yet.
+    pub is_slashed_unseen: bool,
 }
 
 impl World {
@@ -96,6 +98,11 @@ impl World {
         );
 
         self.check_pairs(share.validator, committee, operator, root);
+        if self.signatures.signers[&(share.validator, committee, root)].len()
+            >= self.scenario.honest_in_quorum(committee)
+        {
+            self.check_second_signer(share.validator, object);
+        }
     }
 
     fn check_pairs(&mut self, validator: u64, committee: Committee, operator: u64, root: Root) {

@@ -1,5 +1,6 @@
 //! From a seed to a scenario. Faults are aimed at the moments in which duties run.
 
+use super::second_signer::{HONEST_EVERY, SECOND_SIGNER_SEEDS};
 use super::{
     Activation, Chain, Change, Choice, Committee, Conduct, Duty, EXIT_DELAY, Fault, Incident, Kind,
     LATENCIES_MS, Links, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario, Spread, Traitor,
@@ -55,10 +56,11 @@ impl Scenario {
         // The cost of a history grows with the square of the size, and more.
         let is_premise_day = [RISKY_RESTORE, MOVE_IN_A_SPLIT].contains(&(seed % PREMISES_EVERY));
         let has_bad_days = seed.is_multiple_of(BAD_DAYS_EVERY) && !is_premise_day;
+        let is_long = has_bad_days || seed >= SECOND_SIGNER_SEEDS;
         let size = match dice.below(100) {
             _ if is_premise_day => 4,
-            0..95 if has_bad_days => 4,
-            _ if has_bad_days => 7,
+            0..95 if is_long => 4,
+            _ if is_long => 7,
             0..72 => 4,
             72..90 => 7,
             90..96 => 10,
@@ -93,12 +95,17 @@ impl Scenario {
             lost_registry: Vec::new(),
             beacon_nodes: Vec::new(),
             neighbour: None,
+            second_signer: None,
             settings: Vec::new(),
             setups: Vec::new(),
             reorg: None,
             new_recipient: None,
         };
         scenario.add_duties(dice);
+        if seed >= SECOND_SIGNER_SEEDS {
+            scenario.add_second_signer(dice, seed.is_multiple_of(HONEST_EVERY));
+            return scenario;
+        }
         if has_bad_days {
             scenario.add_bad_days(dice);
             return scenario;

@@ -123,6 +123,11 @@ impl Scenario {
     /// The length of the history: the quick rounds of its last duty end within two slots.
     pub fn slots(&self) -> u64 {
         let probation = if self.has(Choice::EveryEpoch) { PROBATION } else { 0 };
-        self.duties.iter().map(|duty| duty.slot).fold(self.healed() + probation, u64::max) + 2
+        self.duties
+            .iter()
+            .map(|duty| duty.slot)
+            .fold(self.healed() + probation, u64::max)
+            .max(self.end_of_watch())
+            + 2
     }
 }

@@ -12,6 +12,7 @@ mod pairs;
 mod premises;
 mod proposals;
 mod restores;
+mod second_signer;
 pub mod shrink;
 mod splits;
 mod validate;
@@ -27,6 +28,7 @@ pub use self::healing::TAKEOVER;
 pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour};
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
+pub use self::second_signer::{HEARING_SLOTS, Occasion, SECOND_SIGNER_SEEDS, SecondSigner};
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
 pub const LATENCIES_MS: [u64; 5] = [0, 50, 200, 400, 600];
@@ -82,6 +84,8 @@ pub struct Scenario {
     pub beacon_nodes: Vec<BeaconNode>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Neighbour>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_signer: Option<SecondSigner>,
 }
 
 /// What some operators have in `[proposals]` and `[consensus]`.

@@ -104,6 +104,7 @@ impl Scenario {
             new_recipient: None,
             beacon_nodes: Vec::new(),
             neighbour: None,
+            second_signer: None,
         };
         for validator in 0..VALIDATORS {
             day.add(2 + dice.below(NEXT_EPOCH - 2), validator, Kind::Attestation);

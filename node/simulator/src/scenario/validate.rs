@@ -141,7 +141,9 @@ impl Scenario {
             "to must be the first committee or, at size 4, the four from 5"
         );
         ensure!(change.validator < VALIDATORS, "validator must be below {VALIDATORS}");
-        ensure!((1..SLOTS).contains(&change.slot), "slot must be in 1..{SLOTS}");
+        // A validator that is removed in slot 0 was never there.
+        let first = u64::from(change.to.is_some());
+        ensure!((first..SLOTS).contains(&change.slot), "slot must be in {first}..{SLOTS}");
         let later = change.slot + 1..SLOTS;
         ensure!(change.undone.is_none_or(|undone| later.contains(&undone)), "undone must be in {later:?}");
         let has_block = |slot: u64| self.chain.has_block(slot.cast_signed());

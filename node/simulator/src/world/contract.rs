@@ -24,8 +24,8 @@ use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, EncryptedShare, SecretShare, SignerId, Vault, WatermarkFloor};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
-    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Neighbour, Proofs, SLOT_MS,
-    Scenario, VALIDATORS,
+    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Neighbour, Occasion, Proofs,
+    SLOT_MS, SLOTS_PER_EPOCH, Scenario, VALIDATORS,
 };
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
@@ -105,14 +105,20 @@ impl Follower {
         let shares = (0..VALIDATORS).filter_map(|validator| follower.share(validator, slot));
         let shares = shares.chain(neighbour::shares(&follower.scenario, operator));
         if follower.scenario.neighbour == Some(Neighbour::Braked) {
-            vault.pause_owner(neighbour::OWNER, Key::of_validator(VALIDATORS).bytes());
+            vault.pause_owner(neighbour::OWNER, Key::of_validator(VALIDATORS).bytes(), None);
         }
         if now() == 0 {
             follower.arm_long_ago(vault, shares)?;
         } else if stored.is_some() {
             follower.armer.arm(shares.collect(), Arming::Resume)?;
         } else {
-            let shares: Vec<_> = shares.collect();
+            // As in `registry`'s initial sync, a registration is news until its committee has signed.
+            let news = follower.time(slot.cast_signed() - 3 * SLOTS_PER_EPOCH.cast_signed());
+            let with_news = |share: ShareToArm| ShareToArm {
+                committee_begins: follower.checkpoint.is_none() && share.since > Some(news),
+                ..share
+            };
+            let shares: Vec<_> = shares.map(with_news).collect();
             follower.armer.claim(&shares.iter().map(|share| share.place).collect::<Vec<_>>())?;
             follower.armer.arm(shares, Arming::Anew)?;
             follower.keep_exits(0, slot)?;
@@ -250,7 +256,9 @@ impl Follower {
                 let is_new = change.is_some_and(|change| change.slot > self.last_common_block(slot));
                 let since = share.since.filter(|_| is_new);
                 self.armer.claim(&[share.place])?;
-                let armed = self.armer.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
+                let armed = self
+                    .armer
+                    .arm(vec![ShareToArm { since, committee_begins: is_new, ..share }], Arming::Anew);
                 // Only a block of the node's future, or a share without a block, leaves no floor to store.
                 let may_fail =
                     with(|world| world.here().disk.has_failed() || world.wall_clock() < world.true_clock());
@@ -365,14 +373,19 @@ impl Follower {
             let (id, public_text) = (OperatorId(number), number.to_string().into_bytes());
             (id, Arc::new(OperatorRow { id, owner: Address::ZERO, public_text }))
         };
+        let is_liquidation =
+            self.scenario.second_signer.as_ref().is_some_and(|it| it.occasion == Occasion::Reactivation);
         let validator = |validator| {
-            let (key, of) = (Key::of_validator(validator).bytes(), self.committee(validator, slot)?);
+            let key = Key::of_validator(validator).bytes();
+            let operated_by = self.committee(validator, slot);
+            let liquidated = operated_by.is_none();
+            let of = operated_by.or(is_liquidation.then_some(Committee::first(self.scenario.size)))?;
             let member = |number| Member {
                 operator: OperatorId(number),
                 share: self.share_key(validator, of, number).bytes(),
             };
             let committee = of.operators().map(member).collect();
-            Some((key, Arc::new(ValidatorRow { key, owner: Address::ZERO, committee, liquidated: false })))
+            Some((key, Arc::new(ValidatorRow { key, owner: Address::ZERO, committee, liquidated })))
         };
         let mut set = ValidatorSet {
             block: block(self.cursor(slot)),
@@ -428,7 +441,7 @@ impl Follower {
         } else {
             ShareKey::Plain(SecretKey(key))
         };
-        Some(ShareToArm { place, secret, since: Some(since) })
+        Some(ShareToArm { place, secret, since: Some(since), committee_begins: false })
     }
 
     /// Unix seconds.

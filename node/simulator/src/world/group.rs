@@ -173,6 +173,7 @@ impl Member {
         let merging = Arc::clone(vault);
         let merge = move || {
             group::merge_replicated_rows(merging.slashing_db(), chain, position, &rows)?;
+            merging.load_pauses_and_watches()?;
             merging.inherit_temporary_floors(&rows)
         };
         spawn_blocking(merge).await.ok()?.ok()?;

@@ -15,6 +15,7 @@ pub mod process;
 pub mod proposals;
 mod receipts;
 pub mod results;
+mod second_signer;
 mod sectors;
 pub mod signer;
 pub mod submissions;

@@ -11,7 +11,7 @@ use super::contract::Follower;
 use super::disk::{Disk, Owner};
 use super::group::Member;
 use super::signer::{Client, Signer};
-use super::{World, gossip, with};
+use super::{World, gossip, second_signer, with};
 use crate::doubles::beacon::BeaconNodes;
 use crate::doubles::crypto::rsa::OperatorPrivateKey;
 use crate::doubles::network::{EVENT_QUEUE, NetworkEvent, NetworkHandle};
@@ -179,6 +179,9 @@ fn wire() -> Option<()> {
         conduct(parts, inbox, remote_signer.clone())?;
     }
     executor::spawn(follower.run());
+    if scenario.second_signer.is_some() {
+        executor::spawn(second_signer::hear_slashing(Arc::clone(&vault), clock.clone()));
+    }
     // Every failure of a simulated disk passes, so nothing may end the process.
     executor::spawn(
         Arc::clone(&armer)

@@ -1,0 +1,171 @@
+//! Days on which a committee begins to sign, or hears of its owner's slashing, while a client outside SSV may run one of its validators.
+
+use serde::{Deserialize, Serialize};
+use types::Epoch;
+
+use super::{
+    Chain, Change, Choice, Client, Committee, Duty, Fault, Incident, Kind, NEXT_EPOCH, SLOT_MS,
+    SLOTS_PER_EPOCH, Scenario, Setup,
+};
+use crate::dice::Dice;
+
+/// The seeds from here on have such days, and no others do.
+pub const SECOND_SIGNER_SEEDS: u64 = 1_000_000_000;
+/// One of so many has no other client: it shows what the rule costs an honest owner.
+pub const HONEST_EVERY: u64 = 5;
+/// The validator that the other client runs.
+pub const RUN_TWICE: u64 = 1;
+/// Every running node has heard of a slashing within so many slots.
+pub const HEARING_SLOTS: u64 = 2;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SecondSigner {
+    pub occasion: Occasion,
+    /// When that happens.
+    pub slot: u64,
+    /// The epochs in which the other client signs, counted from the history's first. It never signs what the committee does.
+    pub epochs: Vec<u64>,
+    /// The operators whose beacon nodes do not report liveness.
+    pub without_liveness: Vec<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Occasion {
+    Registration,
+    /// The removal in `registry` is a liquidation.
+    Reactivation,
+    /// Of another validator of the owner.
+    Slashing,
+}
+
+impl Scenario {
+    pub(super) fn add_second_signer(&mut self, dice: &mut Dice, is_honest: bool) {
+        let occasion = dice.pick(&[Occasion::Registration, Occasion::Reactivation, Occasion::Slashing]);
+        let slot = NEXT_EPOCH + dice.below(SLOTS_PER_EPOCH);
+        self.choose(Choice::EveryEpoch);
+        self.duties.clear();
+        self.chain = Chain { follow_distance: dice.pick(&[0, 0, 2]), ..Chain::default() };
+        if occasion != Occasion::Slashing {
+            let left = Change {
+                slot: (occasion == Occasion::Reactivation).into(),
+                validator: RUN_TWICE,
+                to: None,
+                undone: None,
+            };
+            self.registry = vec![left, Change { slot, to: Some(Committee::first(self.size)), ..left }];
+        }
+        // The occasion is in epoch 1. The other client may stop in that epoch, later, or never.
+        let last = if is_honest { 0 } else { dice.pick(&[1, 2, 3, 4, 4, 40, 40, 40]) };
+        let mut epochs: Vec<_> = (1..=last).collect();
+        let mut without_liveness = Vec::new();
+        match dice.below(8) {
+            // A client misses an attestation now and then.
+            0 | 1 => {
+                let missed = 2 + dice.below(3) + u64::from(occasion == Occasion::Slashing) * 2;
+                epochs.retain(|epoch| *epoch != missed);
+            }
+            2 => {
+                let count = 1 + dice.below(self.size);
+                without_liveness = dice.some(count, 1..=self.size);
+            }
+            3 | 4 => self.disturb_the_watch(dice, slot),
+            5 if is_honest => {
+                self.traitors.clear();
+                self.setups = (2..=self.size)
+                    .map(|operator| Setup { operator, client: Client::Go, ..Setup::default() })
+                    .collect();
+            }
+            5 => {
+                self.choose(Choice::Standby);
+                self.traitors.retain(|traitor| traitor.operator != super::EQUIPPED);
+                let start = (slot + dice.below(3 * SLOTS_PER_EPOCH)) * SLOT_MS;
+                self.suffer(
+                    Fault::Crash { events: 0 },
+                    &[super::EQUIPPED],
+                    start..start + SLOTS_PER_EPOCH * SLOT_MS,
+                );
+            }
+            _ => {}
+        }
+        self.second_signer = Some(SecondSigner { occasion, slot, epochs, without_liveness });
+        if dice.one_in(2) {
+            self.add(NEXT_EPOCH + 2 * SLOTS_PER_EPOCH + dice.pick(&[0, 0, 3, 8, 11]), RUN_TWICE, Kind::Block);
+        }
+    }
+
+    /// Some or all operators restart, or lose their beacon node, registry or disk, in the wait or soon after it.
+    fn disturb_the_watch(&mut self, dice: &mut Dice, slot: u64) {
+        let crash = Fault::Crash { events: 0 };
+        let fault = dice.pick(&[
+            crash,
+            crash,
+            Fault::BeaconFailing,
+            Fault::BeaconLate,
+            Fault::RegistryStalled,
+            Fault::DiskFailing,
+        ]);
+        let count = dice.pick(&[1, self.size - 1, self.size, self.size]);
+        let start = (slot - 1) * SLOT_MS + dice.below(3 * SLOTS_PER_EPOCH * SLOT_MS);
+        let length = dice.pick(&[1_000, SLOT_MS, 10 * SLOT_MS, 26 * SLOT_MS]);
+        self.incidents.push(Incident {
+            fault,
+            operators: dice.some(count, 1..=self.size),
+            ms: start..start + length,
+        });
+    }
+
+    /// Whether the other client signs for a validator in an epoch.
+    pub fn is_run_elsewhere(&self, validator: u64, Epoch(epoch): Epoch) -> bool {
+        let signs = |it: &SecondSigner| it.epochs.iter().any(|its| self.epoch + its == epoch);
+        validator == RUN_TWICE && self.second_signer.as_ref().is_some_and(signs)
+    }
+
+    /// The first epoch in which the committee knows better than to sign beside the other client. Before a slashing, its own signatures hide it.
+    pub fn shown_from(&self) -> Option<Epoch> {
+        let it = self.second_signer.as_ref()?;
+        Some(if it.occasion == Occasion::Slashing {
+            self.epoch_of(it.slot + HEARING_SLOTS).next()
+        } else {
+            self.epoch_of(it.slot)
+        })
+    }
+
+    /// The first epoch in which a silent validator must sign again.
+    fn end_of_wait(&self, it: &SecondSigner) -> Epoch {
+        if it.occasion != Occasion::Slashing {
+            return self.epoch_of(it.slot).saturating_add(2);
+        }
+        // A node that was down hears of the slashing when it is back.
+        let restarts = self.incidents.iter().filter(|one| matches!(one.fault, Fault::Crash { .. }));
+        let heard = restarts.map(|one| one.ms.end / SLOT_MS).fold(it.slot + HEARING_SLOTS, u64::max);
+        self.epoch_of(heard).saturating_add(3)
+    }
+
+    /// Whether the rule may hold a duty: in the pause after a slashing, and for two epochs after the other client's last signature.
+    pub fn may_await_silence(&self, duty: &Duty) -> bool {
+        let Some(it) = &self.second_signer else { return false };
+        let last = it.epochs.iter().max().filter(|_| duty.validator == RUN_TWICE);
+        let silent = last.map_or(Epoch(0), |last| Epoch(self.epoch + last + 3));
+        // The chain tells an epoch later, and only once that has begun.
+        let lag = if it.without_liveness.is_empty() { 0 } else { 2 };
+        let is_watched = it.occasion == Occasion::Slashing || duty.validator == RUN_TWICE;
+        is_watched
+            && duty.slot + HEARING_SLOTS >= it.slot
+            && self.epoch_of(duty.slot) < self.end_of_wait(it).max(silent).saturating_add(lag)
+    }
+
+    /// Whether a guard that protects against other signers may hold a duty.
+    pub fn may_be_held(&self, duty: &Duty) -> bool {
+        self.may_await_handover(duty) || self.may_await_silence(duty)
+    }
+
+    /// The slot until which the history must go on to show that validators resume, or that one stays held.
+    pub(super) fn end_of_watch(&self) -> u64 {
+        let Some(it) = &self.second_signer else { return 0 };
+        let stops = it.epochs.iter().max().filter(|last| **last <= 4).map_or(0, |last| last + 3);
+        let lag = if it.without_liveness.is_empty() { 0 } else { 2 };
+        let last = (self.end_of_wait(it).0 - self.epoch).max(stops) + lag;
+        NEXT_EPOCH + last * SLOTS_PER_EPOCH
+    }
+}
