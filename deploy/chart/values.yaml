@@ -43,7 +43,7 @@ secrets:
   dkgTls: ""
   # tls.crt and tls.key: the API speaks HTTPS.
   apiTls: ""
-  # token: the API demands it.
+  # token: the API and the metrics demand it, and the PodMonitor sends it.
   apiToken: ""
   # Settings as variables, such as CAPSTAN__EXECUTION__URLS with an access key. They win over `config`.
   settings: ""

@@ -33,6 +33,8 @@ services:
       CAPSTAN__PROPOSALS__GRAFFITI: ${GRAFFITI:-capstan}
       CAPSTAN__SAFETY__DOPPELGANGER: ${DOPPELGANGER:-false}
       CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
+      # The name by which the other containers call it.
+      CAPSTAN__API__ALLOWED_HOSTS: capstan
       CAPSTAN__METRICS__LISTEN: 0.0.0.0
       CAPSTAN__METRICS__PORT: "15000"
     logging:

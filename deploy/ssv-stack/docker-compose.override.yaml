@@ -33,5 +33,7 @@ services:
       CAPSTAN__SAFETY__DOPPELGANGER: ${ENABLE_DOPPELGANGER_PROTECTION:-}
       CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
       CAPSTAN__API__LISTEN: 0.0.0.0
+      # The name by which the other containers call it.
+      CAPSTAN__API__ALLOWED_HOSTS: ssv-node
       CAPSTAN__METRICS__LISTEN: 0.0.0.0
       CAPSTAN__METRICS__PORT: "15000"

@@ -214,10 +214,10 @@ async function claimMove(world, node) {
   const copy = path.join(idle.volumes.tmp, "backup.tar");
   copyFileSync(backup, copy);
   chownSync(copy, idle.pod.spec.securityContext.runAsUser, 0);
-  const { shares } = JSON.parse(await idle.exec(["capstan", "restore", "/tmp/backup.tar", "--json", ...CONFIG]));
+  const { shares, new_network_key: newKey } = JSON.parse(await idle.exec(["capstan", "restore", "/tmp/backup.tar", "--json", ...CONFIG]));
   await ready(await moved.change());
   const [before, after] = [old, moved.container].map(({ volumes }) => readFileSync(path.join(volumes.data, "network.key"), "utf8"));
-  const isRestored = shares === PLAN.clusters[0].last + 1 && before === after && old.volumes.data !== idle.volumes.data;
+  const isRestored = shares === PLAN.clusters[0].last + 1 && before !== after && newKey === "/var/lib/capstan/network.key" && old.volumes.data !== idle.volumes.data;
   world.report.check("a new release waits for the old pod's end, and is restored from its backup", hasWaited && isRestored, `${shares} shares, ${before === after ? "the same" : "another"} network key`);
 }
 

@@ -211,7 +211,8 @@ async function claimOptions(world, group) {
   const { helm, cluster, machines, report } = world;
   await defineMonitoring(world);
   const url = "https://ann:unheard@provider.example/";
-  await Promise.all([group.tlsSecret("dkg"), group.secret("settings", { CAPSTAN__EXECUTION__URLS: helm.write(url) }), group.secret("files", { token: helm.write(randomBytes(32).toString("hex")) })]);
+  const token = randomBytes(32).toString("hex");
+  await Promise.all([group.tlsSecret("dkg"), group.secret("settings", { CAPSTAN__EXECUTION__URLS: helm.write(url) }), group.secret("files", { token: helm.write(token) })]);
   const all = {
     secrets: { dkgTls: "dkg", settings: "settings", files: "files" },
     api: { from: [{ podSelector: { matchLabels: { app: "dashboard" } } }] },
@@ -239,7 +240,7 @@ async function claimOptions(world, group) {
   // It ends with 1, as no client answers.
   const settings = await container.exec(["capstan", "run", "--check", "--config", "capstan.toml"]).catch((error) => messageOf(error).split("ended with")[1]);
   const lacking = ["203.0.113.10", "provider.example", "60000000", "18446744073709551615", "builder.example", "& ü"].filter((text) => !settings.includes(text));
-  const answer = await fetch(`http://${container.address}:16000/v1/status`);
+  const answer = await fetch(`http://${container.address}:16000/v1/status`, { headers: { authorization: `Bearer ${token}` } });
   report.check("a node starts with every option, and has them", lacking.length === 0 && answer.ok, `API ${answer.status}${lacking.map((text) => `, lacks ${text}`).join("")}`);
   await group.uninstall("all");
 }

@@ -96,8 +96,15 @@ const CLUSTERS = [
   [
     "an API with token and TLS, and a CA file",
     [...FORMS.node, "monitoring.yaml", { secrets: { apiTls: "a", apiToken: "b" }, files: { "ca.pem": "" }, config: { ca_file: "ca.pem" } }],
-    [/ca_file = "ca.pem" \[api]/, /require_token = true/, /"api\/token".*path: api\/token/, /"api\/tls.key".*path: api\/tls.key/],
+    [/ca_file = "ca.pem" \[api]/, /require_token = true/, /"api\/token".*path: api\/token/, /"api\/tls.key".*path: api\/tls.key/, /credentials: \{"key":"token","name":"b"}/],
     /port: api|api\/ca.crt/,
+  ],
+  [
+    "an API behind its Service and an ingress",
+    [...FORMS.node, "monitoring.yaml", { name: "a", api: { from: ANYONE }, config: { api: { allowed_hosts: ["api.example"] } } }],
+    [/allowed_hosts = \["api.example", "a", "a.b", "a.b.svc", "a.b.svc.cluster.local", "a-pods", .*"a-0.a-pods.b.svc"/],
+    /authorization/,
+    "--namespace=b",
   ],
 ];
 

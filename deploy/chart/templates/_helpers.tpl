@@ -69,8 +69,6 @@ labels:
 {{- end }}
 {{- if .Values.api.from }}
 {{- $_ := set $config.api "listen" $any }}
-{{- else }}
-{{- $_ := set $config.api "allowed_hosts" (list "localhost") }}
 {{- end }}
 {{- $secrets := .Values.secrets }}
 {{- if $secrets.operatorKey }}
@@ -100,7 +98,45 @@ labels:
 {{- end }}
 {{- $_ := set $config $section $merged }}
 {{- end }}
+{{- $listed := $config.api.allowed_hosts | default list }}
+{{- $listed = kindIs "slice" $listed | ternary $listed (toString $listed | nospace | splitList ",") }}
+{{- $_ := set $config.api "allowed_hosts" (concat $listed (include "capstan.hosts" . | fromJsonArray)) }}
 {{- toJson $config }}
+{{- end }}
+
+{{/* The names of the Services and the pods, under which the API and the metrics answer. The cluster's domain is not known: the API gets the usual one. */}}
+{{- define "capstan.hosts" -}}
+{{- $name := include "capstan.name" . }}
+{{- $headless := print $name "-pods" }}
+{{- $short := list $headless }}
+{{- range until (include "capstan.pods" . | int) }}
+{{- $short = append $short (printf "%s-%d.%s" $name . $headless) }}
+{{- end }}
+{{- $namespace := print "." .Release.Namespace }}
+{{- $suffixes := list "" $namespace (print $namespace ".svc") }}
+{{- if .Values.api.from }}
+{{- $short = prepend $short $name }}
+{{- $suffixes = append $suffixes (print $namespace ".svc.cluster.local") }}
+{{- end }}
+{{- $hosts := list }}
+{{- range $host := $short }}
+{{- range $suffixes }}
+{{- $hosts = append $hosts (print $host .) }}
+{{- end }}
+{{- end }}
+{{- toJson $hosts }}
+{{- end }}
+
+{{/* The Secret and the key of the token that the metrics port demands; empty if it demands none that the chart can see. */}}
+{{- define "capstan.metricsToken" -}}
+{{- $api := (include "capstan.config" . | fromJson).api }}
+{{- $file := $api.token_file | default "" }}
+{{- if eq (toString $api.require_token) "false" }}
+{{- else if and .Values.secrets.apiToken (eq $file "api/token") }}
+{{- dict "name" .Values.secrets.apiToken "key" "token" | toJson }}
+{{- else if and .Values.secrets.files (hasPrefix "/run/secrets/capstan/" $file) }}
+{{- dict "name" .Values.secrets.files "key" (base $file) | toJson }}
+{{- end }}
 {{- end }}
 
 {{/* One value. Helm's toToml would write whole numbers with a fraction. */}}

@@ -14,6 +14,9 @@ spec:
   podMetricsEndpoints:
     - port: metrics
       interval: 15s
+      {{- with include "capstan.metricsToken" . }}
+      authorization: { credentials: {{ . }} }
+      {{- end }}
       # The rules look for "capstan" in the job, and follow an instance across restarts, which change its address.
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ quote $job }} }

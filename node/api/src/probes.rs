@@ -34,7 +34,7 @@ pub(crate) struct Liveness {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Readiness {
     pub ready: bool,
-    /// Empty for a caller without the token, if `api.require_token` is set.
+    /// Empty for a caller that lacks a required token, or uses a foreign host name.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
     pub not_ready_codes: Vec<String>,

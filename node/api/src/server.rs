@@ -16,6 +16,8 @@ use rustls::ServerConfig;
 use tokio::sync::SetOnce;
 
 use self::access::Access;
+pub use self::access::TokenFor;
+pub use self::hosts::OwnHosts;
 use self::requests::{MAX_BODY_REQUESTS, MAX_REQUESTS, Requests, Routes};
 use self::threads::Threads;
 use crate::routes;
@@ -104,17 +106,16 @@ impl Server {
         Ok(Self { listener, address, access, tls: None, routes: Arc::default() })
     }
 
-    /// Accepts only these host names, `localhost` and IP addresses. An empty list accepts any.
+    /// Answers under these names, besides `localhost` and IP addresses.
     #[must_use]
-    pub fn with_allowed_hosts(self, allowed_hosts: Vec<String>) -> Self {
-        Self { access: Access { allowed_hosts, ..self.access }, ..self }
+    pub fn with_hosts(self, hosts: OwnHosts) -> Self {
+        Self { access: Access { hosts, ..self.access }, ..self }
     }
 
-    /// Sets the token. If it is required, callers without it get only the probes (without reasons) and the
-    /// metrics port.
+    /// Sets the token. Callers that need it and lack it get only the probes, without reasons.
     #[must_use]
-    pub fn with_token(self, token: SharedToken, requires_token: bool) -> Self {
-        Self { access: Access { token, requires_token, ..self.access }, ..self }
+    pub fn with_token(self, token: SharedToken, token_for: TokenFor) -> Self {
+        Self { access: Access { token, token_for, ..self.access }, ..self }
     }
 
     /// Serves HTTPS only, if `tls` is given.

@@ -1,4 +1,4 @@
-//! The API token: needed by mutating routes, and optionally by all others.
+//! The API token: needed by mutating routes, and by all others where other machines can reach them.
 
 use std::fmt;
 use std::hint::black_box;

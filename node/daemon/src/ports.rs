@@ -26,16 +26,21 @@ impl Ports {
         let access = self.access.take().map_or_else(|| ApiAccess::read(&config.api), Ok)?;
         let ApiAccess { token, tls } = self.access.insert(access);
         self.token.replace(*token);
-        let with_token = |server: Server| server.with_token(self.token.clone(), config.api.require_token);
         if self.api.is_none() {
-            let server = Server::bind((config.api.listen, config.api.port).into()).await?;
-            let (address, hosts) = (server.address(), config.api.allowed_hosts.clone());
-            let server = with_token(server).with_allowed_hosts(hosts).with_tls(tls.clone());
+            let server = Server::bind((config.api.listen, config.api.port).into())
+                .await?
+                .with_token(self.token.clone(), api_access::api_token_for(&config.api))
+                .with_hosts(api_access::api_hosts(config))
+                .with_tls(tls.clone());
+            let address = server.address();
             self.api = Some((start_server("api", server, tasks), address));
             api_access::warnings(config).iter().for_each(|warning| tracing::warn!("{warning}"));
         }
         if let Some(address) = config.metrics.address().filter(|_| self.metrics.is_none()) {
-            let server = with_token(Server::bind_for_metrics(address).await?);
+            let server = Server::bind_for_metrics(address)
+                .await?
+                .with_token(self.token.clone(), api_access::token_for(&config.api, address.ip()))
+                .with_hosts(api_access::metrics_hosts(config));
             self.metrics = Some(start_server("metrics", server, tasks));
         }
         Ok(())

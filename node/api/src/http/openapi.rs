@@ -72,7 +72,7 @@ impl Document {
                     "token": {
                         "type": "http",
                         "scheme": "bearer",
-                        "description": "The token of `api.token_file`. Reading needs it if `api.require_token` is set.",
+                        "description": "The token of `api.token_file`. Reading needs it beyond loopback, or as `api.require_token` says.",
                     },
                     "login": {
                         "type": "http",

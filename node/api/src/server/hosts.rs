@@ -5,31 +5,64 @@
 
 use std::net::IpAddr;
 
-use axum::extract::Request;
 use axum::http::uri::Authority;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
+use rustls::client::verify_server_name;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::server::ParsedCertificate;
 
-use crate::http::answer::{Refusal, Result};
+use crate::http::answer::Refusal;
 
-/// Rejects a request whose host name is not `allowed`. IP addresses and `localhost` cannot be rebound and
-/// always pass; an empty list allows every name.
-pub(super) fn check(request: &Request, allowed: &[String]) -> Result<()> {
-    // A browser always names the host.
-    let Some(host) = request.headers().get(header::HOST).filter(|_| !allowed.is_empty()) else {
-        return Ok(());
-    };
-    let is_allowed = |name: &str| {
-        let name = name.strip_suffix('.').unwrap_or(name);
-        name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-            || allowed
-                .iter()
-                .map(String::as_str)
-                .chain(["localhost"])
-                .any(|one| one.eq_ignore_ascii_case(name))
-    };
-    if Authority::try_from(host.as_bytes()).is_ok_and(|authority| is_allowed(authority.host())) {
-        return Ok(());
+/// The names under which a port answers, besides `localhost` and IP addresses, which cannot be rebound.
+#[derive(Debug, Clone, Default)]
+pub struct OwnHosts {
+    /// Host names.
+    pub names: Vec<String>,
+    /// The names that this certificate is valid for count too.
+    pub certificate: Option<CertificateDer<'static>>,
+    /// Whether every name without a dot counts, such as a container's. Public DNS has no such names.
+    pub has_undotted_names: bool,
+}
+
+impl OwnHosts {
+    /// Whether the request is meant for this node. A browser always names the host.
+    pub(super) fn admit(&self, headers: &HeaderMap) -> bool {
+        !headers.contains_key(header::HOST) || host(headers).is_some_and(|name| self.contains(&name))
     }
-    let why = "host name not allowed: use the node's IP address, or add the name to api.allowed_hosts";
-    Err(Refusal::new(StatusCode::FORBIDDEN, why))
+
+    fn contains(&self, name: &str) -> bool {
+        name == "localhost"
+            || name.parse::<IpAddr>().is_ok()
+            || (self.has_undotted_names && !name.contains('.'))
+            || self.names.iter().any(|own| own.trim_end_matches('.').eq_ignore_ascii_case(name))
+            || self.is_certified(name)
+    }
+
+    fn is_certified(&self, name: &str) -> bool {
+        let Some(Ok(certificate)) = self.certificate.as_ref().map(ParsedCertificate::try_from) else {
+            return false;
+        };
+        ServerName::try_from(name).is_ok_and(|name| verify_server_name(&certificate, &name).is_ok())
+    }
+
+    pub(super) fn refusal() -> Refusal {
+        let why = "host name not allowed: use the node's IP address, or add the name to api.allowed_hosts";
+        Refusal::new(StatusCode::FORBIDDEN, why)
+    }
+}
+
+/// Whether a request shows that a proxy passed it on: by the proxy's headers, or by a host beyond loopback.
+pub(super) fn is_proxied(headers: &HeaderMap) -> bool {
+    let is_loopback = |name: &str| {
+        name == "localhost" || name.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
+    };
+    ["forwarded", "x-forwarded-for", "x-real-ip"].into_iter().any(|name| headers.contains_key(name))
+        || host(headers).is_some_and(|name| !is_loopback(&name))
+}
+
+/// The request's host in lower case, without port, brackets and final dot.
+fn host(headers: &HeaderMap) -> Option<String> {
+    let authority = Authority::try_from(headers.get(header::HOST)?.as_bytes()).ok()?;
+    let name = authority.host().trim_matches(['[', ']']);
+    Some(name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase())
 }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, mpsc};
 
-use api::{NodeView, Server, ServerError, Status, Validator, ViewError};
+use api::{NodeView, OwnHosts, Server, ServerError, Status, Validator, ViewError};
 use journal::DutyRecord;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -28,7 +28,8 @@ struct Running {
 impl Running {
     async fn start(node: Arc<impl NodeView>, allowed_hosts: &[&str]) -> Self {
         let server = Server::bind(([127, 0, 0, 1], 0).into()).await.unwrap();
-        let server = server.with_allowed_hosts(allowed_hosts.iter().map(ToString::to_string).collect());
+        let names = allowed_hosts.iter().map(ToString::to_string).collect();
+        let server = server.with_hosts(OwnHosts { names, ..OwnHosts::default() });
         let (address, stop) = (server.address(), CancellationToken::new());
         Self { address, task: tokio::spawn(server.serve(node, stop.clone().cancelled_owned())), stop }
     }
@@ -116,9 +117,9 @@ async fn heavy_requests_hold_up_neither_the_callers_thread_nor_livez_nor_a_stop(
 }
 
 #[tokio::test]
-async fn with_a_list_of_hosts_other_names_are_refused() {
-    let (open, guarded) =
-        (Running::start(Arc::new(Node), &[]).await, Running::start(Arc::new(Node), &["node.example"]).await);
+async fn foreign_host_names_are_refused_with_and_without_a_list() {
+    let unlisted = Running::start(Arc::new(Node), &[]).await;
+    let guarded = Running::start(Arc::new(Node), &["node.example"]).await;
     for host in ["127.0.0.1:16000", "[::1]:16000", "LOCALHOST", "localhost:8080", "Node.example.:443"] {
         assert_eq!(guarded.code("/v1/status", host).await, "200", "{host}");
     }
@@ -126,6 +127,6 @@ async fn with_a_list_of_hosts_other_names_are_refused() {
         ["other.example", "localhost.other.example", "127.0.0.1.other.example:16000", "node.example x"]
     {
         assert_eq!(guarded.code("/v1/status", host).await, "403", "{host}");
-        assert_eq!(open.code("/v1/status", host).await, "200", "{host}");
+        assert_eq!(unlisted.code("/v1/status", host).await, "403", "{host}");
     }
 }

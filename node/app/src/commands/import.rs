@@ -11,6 +11,7 @@ use common::hex_key;
 use common::networks;
 use common::text;
 use crypto::keystore::OperatorKeyFile;
+use crypto::rsa::OperatorPrivateKey;
 use daemon::config::go_node::{self, GoSettings, set};
 use daemon::config::{Layers, load};
 use daemon::keys::operator_key;
@@ -18,6 +19,7 @@ use serde::Serialize;
 use toml::Table;
 use zeroize::Zeroizing;
 
+use super::new_key_file::{self, KEY, PASSWORD};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -34,8 +36,9 @@ pub enum ImportCommand {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Writes the configuration, copies the operator key and its password beside it, and lists the
-settings that have no counterpart. Nothing is overwritten, and the Go node's files stay as they
-are. Stop the Go node permanently before you start Capstan.
+settings that have no counterpart. An unencrypted key is encrypted, with a new password unless one
+is given. Nothing is overwritten, and the Go node's files stay as they are. Stop the Go node
+permanently before you start Capstan.
 
 Examples:
   capstan import ssv config.yaml
@@ -88,11 +91,14 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> 
              gets its settings from a compose file, a unit or a config map, copy them into a separate file"
         )));
     }
-    let mut plan = Plan { args, go, config, files: Vec::new() };
+    let mut plan = Plan { args, go, config, files: Vec::new(), plain_original: None };
     plan.network(out)?;
     plan.operator_key(out)?;
     plan.plan_data_dir()?;
     plan.write(out)?;
+    if let Some(original) = &plan.plain_original {
+        new_key_file::note_plain_original(original, out);
+    }
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
         not_taken_over: plan.go.names().map(|name| (name, go_node::instead(name))).collect(),
@@ -107,6 +113,8 @@ struct Plan<'a> {
     go: GoSettings,
     config: Table,
     files: Vec<(PathBuf, Zeroizing<String>)>,
+    /// The file that holds the operator key in the clear, if one does.
+    plain_original: Option<PathBuf>,
 }
 
 impl Plan<'_> {
@@ -153,16 +161,36 @@ impl Plan<'_> {
             let inline = inline.ok_or_else(|| {
                 usage("no operator key set in the Go node's configuration: pass --key and --password-file")
             })?;
-            OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is not a valid operator key")?;
-            out.note("warning: the operator key is saved unencrypted, because it is unencrypted in the Go node's file");
-            self.add_file("operator.key_file", "operator.key", inline);
-            return Ok(());
+            let key = OperatorKeyFile::parse(&inline)
+                .and_then(|file| file.open(None))
+                .context("OperatorPrivateKey is not a valid operator key")?;
+            return self.encrypt(&key, password.as_deref(), &self.args.file, out);
         };
-        operator_key::open(&key, password.as_deref(), out)?;
-        self.add_file("operator.key_file", "operator.json", files::read_secret(&key)?.text);
-        if let Some(password) = password {
-            self.add_file("operator.password_file", "operator.pass", files::read_secret(&password)?.text);
+        let opened = operator_key::open(&key, password.as_deref(), out)?;
+        if !operator_key::is_encrypted(&key)? {
+            return self.encrypt(&opened, password.as_deref(), &key, out);
         }
+        self.add_file("operator.key_file", KEY, files::read_secret(&key)?.text);
+        if let Some(password) = password {
+            self.add_file("operator.password_file", PASSWORD, files::read_secret(&password)?.text);
+        }
+        Ok(())
+    }
+
+    /// Plans the files for a key that `original` holds in the clear.
+    fn encrypt(
+        &mut self,
+        key: &OperatorPrivateKey,
+        password_file: Option<&Path>,
+        original: &Path,
+        out: Output,
+    ) -> Result<()> {
+        let dir = files::folder_of(&self.args.out);
+        for (name, text) in new_key_file::encrypted(key, password_file, &dir, out)? {
+            let setting = if name == KEY { "operator.key_file" } else { "operator.password_file" };
+            self.add_file(setting, name, text);
+        }
+        self.plain_original = Some(original.to_owned());
         Ok(())
     }
 

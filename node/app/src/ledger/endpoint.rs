@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use api_client::Client;
-use daemon::config::ApiSection;
+use daemon::config::{ApiSection, Layers, load_partial};
 use daemon::events::token;
 use url::Url;
 
@@ -22,8 +22,16 @@ pub(crate) enum Endpoint {
 
 impl Endpoint {
     pub(crate) fn configured(api: &ApiSection) -> anyhow::Result<Self> {
-        let token_file = api.token_file.clone().filter(|_| api.require_token);
-        Self::local((api.listen, api.port).into(), api.tls_cert_file.clone(), token_file)
+        Self::local((api.listen, api.port).into(), api.tls_cert_file.clone(), api.token_file.clone())
+    }
+
+    /// The node of a command that names none. In a container, the variables may give it a token.
+    pub(crate) fn unnamed() -> anyhow::Result<Self> {
+        let layers = Layers::of_process(None, Vec::new());
+        if layers.has_variable("api.token_file") {
+            return Self::configured(&load_partial(&layers)?.config.api);
+        }
+        Ok(Self::Url(parse_url(&DEFAULT_API_ADDRESS.to_string())?))
     }
 
     /// The node that listens at this address on this machine.

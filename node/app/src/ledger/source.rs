@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use store::{DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
-use super::endpoint::{DEFAULT_API_ADDRESS, Endpoint, is_about_access, parse_url, read_token_file};
+use super::endpoint::{Endpoint, is_about_access, parse_url, read_token_file};
 use crate::commands::node_args::locate;
 use crate::exit::{decide, usage};
 use crate::output::Output;
@@ -44,7 +44,7 @@ impl PlaceArgs {
             (Some(url), _) => Endpoint::Url(parse_url(url)?),
             _ if self.data_dir.is_some() => return Ok((None, self.data_dir.clone())),
             (None, Some(config)) => Endpoint::configured(&config.api)?,
-            (None, None) => Endpoint::Url(parse_url(&DEFAULT_API_ADDRESS.to_string())?),
+            (None, None) => Endpoint::unnamed()?,
         };
         let token = self.token_file.as_deref().map(read_token_file).transpose()?;
         let client = endpoint.client(token.as_deref().map(String::as_str), MAX_ANSWER)?;

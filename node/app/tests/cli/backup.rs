@@ -2,12 +2,13 @@
 
 use std::fs;
 
-use serde_json::Value;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use serde_json::{Value, json};
 
 use crate::history::signed;
 use crate::node;
 use crate::run::place;
-use crate::support::{Place, mode, nowhere};
+use crate::support::{Ended, Place, mode, nowhere};
 
 fn share(place: &Place) -> Value {
     place.json(&["history", "show", "--data-dir", "data"])["shares"][0].clone()
@@ -233,9 +234,70 @@ fn every_file_that_a_backup_leaves_out_is_named() {
     old.json(&["network", "key", "new", "--out", "network.key"]);
     let saved =
         old.json(&["backup", "--config", "capstan.toml", "--out", new.path("saved.tar").to_str().unwrap()]);
-    let expected = serde_json::json!(["operator.pass", "ca.pem", "own.pem", "own.key", "hook.secret"]);
-    assert_eq!(saved["left_out"], expected);
-    assert_eq!(new.json(&["restore", "saved.tar", "--config", "capstan.toml"])["missing"], expected);
+    let needed = ["operator.pass", "ca.pem", "own.pem", "own.key", "hook.secret"];
+    assert_eq!(saved["left_out"], json!([&needed[..], &["network.key"]].concat()));
+    let restored = new.json(&["restore", "saved.tar", "--config", "capstan.toml"]);
+    assert_eq!(restored["missing"], json!(needed));
+    assert_eq!(restored["new_network_key"], "network.key");
+}
+
+/// Writes an unencrypted operator key as the Go node has it, and returns that text and the public key.
+pub fn plain_key(place: &Place, name: &str) -> (String, String) {
+    let key = crypto::rsa::OperatorPrivateKey::generate().unwrap();
+    let text = BASE64_STANDARD.encode(key.to_pem().as_bytes());
+    place.write(name, &text, 0o600);
+    (text, key.public_key().to_base64())
+}
+
+#[test]
+fn a_backup_holds_no_secret_and_its_restore_says_what_to_put_back() {
+    let old = place(nowhere());
+    let new = Place::new();
+    signed(&old.path("data"), 7, &[20]);
+    let (key, _) = plain_key(&old, "operator.json");
+    let network_key = "5e".repeat(32);
+    old.write("network.key", &network_key, 0o600);
+    let auth_data = hex::encode("hunter2");
+    let more = format!(
+        "# was https://old.example/hunter2\n[events]\nsubscribers_file = 'hooks.toml'\n\
+         [traces]\nurls = ['{0}/?key=hunter2']\n[checkpoint]\nsources = ['{0}/hunter2/a', '{0}/hunter2/b']\n\
+         digest = '0x{1}'\n[proposals]\nbuilders = ['{0}/hunter2', {{ url = '{0}', auth_data = '0x{auth_data}' }}]\n",
+        nowhere(),
+        "11".repeat(32),
+    );
+    let config =
+        fs::read_to_string(old.path("capstan.toml")).unwrap().replace(":secret@", ":hunter2@") + &more;
+    old.write("capstan.toml", &config, 0o600);
+    old.write("hooks.toml", "[[webhook]]\nurl = 'https://hooks.example/hunter2' # hunter2", 0o600);
+    let file = new.path("saved.tar");
+    let mut backup = old.command(&["backup", "--config", "capstan.toml", "--out", file.to_str().unwrap()]);
+    backup.env("CAPSTAN__EXECUTION__HISTORY_URLS", format!("{}/hunter2", nowhere()));
+    let saved = Ended::of(backup.output().unwrap());
+    assert_eq!(saved.code, 0, "{}", saved.stderr);
+    let everything = format!("{}{}", String::from_utf8_lossy(&fs::read(&file).unwrap()), saved.stdout);
+    for secret in [&key[100..160], &network_key, &auth_data, "hunter2", "correct horse"] {
+        assert!(!everything.contains(secret), "{secret}");
+    }
+    for what in
+        ["operator.json", "network.key", "hooks.toml, line 2", "the comments in", "the variable CAPSTAN__EX"]
+    {
+        assert!(saved.stdout.contains(&format!("not included: {what}")), "{what}: {}", saved.stdout);
+    }
+
+    let restore = ["restore", file.to_str().unwrap(), "--config", "capstan.toml"];
+    let said = new.run(&restore).stdout;
+    let login =
+        format!("PUT BACK  capstan.toml, line 5: execution.urls: the login and path of {}", nowhere());
+    for line in [login.as_str(), "MISSING   operator.json", "CAPSTAN__EXECUTION__HISTORY_URLS", "network.key"]
+    {
+        assert!(said.contains(line), "{line}: {said}");
+    }
+    assert_eq!(new.json(&restore)["put_back"].as_array().unwrap().len(), 7);
+    let checked = new.run(&["run", "--config", "capstan.toml", "--check"]);
+    assert!((checked.stdout + &checked.stderr).contains("execution.urls[0] has PUT-BACK"));
+    assert_eq!(old.json(&restore)["put_back"], json!([]), "existing files are kept");
+    let refused = place(nowhere()).run(&restore);
+    assert!(refused.code == 3 && refused.stderr.contains("a different operator"), "{}", refused.stderr);
 }
 
 #[test]

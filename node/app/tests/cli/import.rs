@@ -2,6 +2,7 @@
 
 use app::config::{Layers, NodeConfig, load};
 
+use crate::backup::plain_key;
 use crate::support::{Place, mode};
 
 const YAML: &str = "\u{feff}global:\r
@@ -115,5 +116,28 @@ fn the_keys_are_found_where_the_installers_keep_them() {
         place.write(&file, yaml, 0o600);
         place.json(&["import", "ssv", &file]);
         assert_eq!(written(&place, "capstan.toml").beacon.urls, ["http://a:5052", "http://b:5052"]);
+    }
+}
+
+#[test]
+fn a_plain_key_is_encrypted_and_the_import_can_be_repeated() {
+    let place = Place::new();
+    let (key, public_key) = plain_key(&place, "plain.pem");
+    let clients = "BEACON_NODE_ADDR=http://127.0.0.1:1\nETH_1_ADDR=ws://127.0.0.1:3\n";
+    for (dir, line) in
+        [("inline", format!("OPERATOR_KEY={key}")), ("file", "PRIVATE_KEY_FILE=plain.pem".into())]
+    {
+        place.write("ssv.env", &format!("{clients}{line}\n"), 0o600);
+        let config = format!("{dir}/capstan.toml");
+        let import = ["import", "ssv", "ssv.env", "--out", &config];
+        assert!(place.run(&import).stderr.contains("still holds it in the clear"));
+        assert_eq!(place.json(&import)["written"], serde_json::json!([]));
+        let operator = written(&place, &config).operator;
+        let files = [operator.key_file.unwrap(), operator.password_file.unwrap()];
+        assert!(daemon::keys::operator_key::is_encrypted(&files[0]).unwrap());
+        assert_eq!(files.each_ref().map(|file| mode(file)), [0o600; 2]);
+        let [key_file, password_file] = files.each_ref().map(|file| file.to_str().unwrap());
+        let show = ["operator", "key", "show", "--key", key_file, "--password-file", password_file];
+        assert_eq!(place.json(&show)["public_key"], public_key);
     }
 }

@@ -109,3 +109,18 @@ fn it_makes_no_new_key_for_the_data_of_an_operator() {
     assert!(ended.code == 2 && ended.stdout.contains("its key is missing"), "{}", ended.stdout);
     assert!(!place.path("node").exists());
 }
+
+#[test]
+fn it_encrypts_a_plain_key() {
+    let (place, beacon) = place();
+    let execution = node::start_chain(0, 300);
+    let (_, public_key) = crate::backup::plain_key(&place, "plain.txt");
+    for written in [4, 0] {
+        let ended = init(&place, &beacon, &execution, &["--key", "plain.txt"]);
+        let done: Value = serde_json::from_str(&ended.stdout).unwrap();
+        assert_eq!(done["written"].as_array().map(Vec::len), Some(written), "{done}");
+        assert_eq!(finding(&done["doctor"], "operator key")["grade"], "ok", "{done}");
+    }
+    let key: Value = serde_json::from_str(&files(&place)["operator.json"]).unwrap();
+    assert_eq!(key["pubkey"], public_key);
+}

@@ -9,6 +9,8 @@ use super::spelling::{has_placeholder, is_stray};
 const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
 /// 1,000 ETH in gwei; a millionth of an ETH in wei.
 const MAX_BID_GWEI: u64 = 1_000_000_000_000;
+/// Stands for a secret in the settings that a backup holds.
+pub const PUT_BACK: &str = "PUT-BACK";
 const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with its value";
 
 /// Warnings, which never quote a value.
@@ -63,6 +65,9 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
 }
 
 fn url_warning(url: &str) -> Option<&'static str> {
+    if url.contains(PUT_BACK) {
+        return Some("has PUT-BACK where a backup left out a secret: put the whole address back");
+    }
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let (login, place) = rest.rsplit_once('@').unwrap_or(("", rest));
     // A password may hold a `$`, but hardly begins with one.

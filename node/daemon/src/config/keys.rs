@@ -196,7 +196,7 @@ pub const KEYS: &[Key] = &[
     Key::new("api.port", PORT).or("16000").flag("api-port"),
     Key::new("api.allowed_hosts", Kind::Hosts).or(""),
     Key::new("api.token_file", Kind::Path),
-    Key::new("api.require_token", YES_NO).or("false"),
+    Key::new("api.require_token", YES_NO),
     Key::new("api.tls_cert_file", Kind::Path),
     Key::new("api.tls_key_file", Kind::Path),
     Key::new("api.operator_names_file", Kind::Path),

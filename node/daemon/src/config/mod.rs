@@ -37,6 +37,7 @@ pub use self::checkpoint::CheckpointSection;
 pub use self::owners::OwnerSection;
 pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
+pub use doubts::PUT_BACK;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
 pub use layers::{Flag, Layers, Loaded, load, load_partial};
@@ -286,12 +287,14 @@ pub struct ApiSection {
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
-    /// Accepted host names besides `localhost` and addresses; any if empty.
+    /// Host names to answer under, besides `localhost`, addresses and the node's own names; for
+    /// `metrics.port` too.
     pub allowed_hosts: Vec<String>,
-    /// Bearer token for routes that change something; they are off without it.
+    /// Bearer token. Other machines need it for everything but the probes; routes that change something are
+    /// off without it.
     pub token_file: Option<PathBuf>,
-    /// Demand that token on every route but the probes.
-    pub require_token: bool,
+    /// `true`: the API demands that token on loopback too. `false`: reading is open everywhere.
+    pub require_token: Option<bool>,
     /// Certificate chain (PEM); with it the API speaks HTTPS only.
     pub tls_cert_file: Option<PathBuf>,
     /// Its key (PEM).
@@ -306,7 +309,7 @@ pub struct ApiSection {
 pub struct MetricsSection {
     /// Listen address.
     pub listen: IpAddr,
-    /// Separate port for metrics and probes, without token or TLS; off if unset.
+    /// Separate port for metrics and probes, without TLS; off if unset.
     pub port: Option<u16>,
 }
 

@@ -102,7 +102,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
     }
     let api = &config.api;
     for (key, is_set, needs, needed) in [
-        ("api.require_token", api.require_token, "api.token_file", &api.token_file),
+        ("api.require_token", api.require_token == Some(true), "api.token_file", &api.token_file),
         ("api.tls_cert_file", api.tls_cert_file.is_some(), "api.tls_key_file", &api.tls_key_file),
         ("api.tls_key_file", api.tls_key_file.is_some(), "api.tls_cert_file", &api.tls_cert_file),
     ] {

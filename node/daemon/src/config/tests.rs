@@ -258,6 +258,7 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),
         variable("CAPSTAN__METRICS__PORT", "15000"),
         variable("CAPSTAN__API__TOKEN_FILE", "token"),
+        variable("CAPSTAN__API__REQUIRE_TOKEN", "true"),
         variable("CAPSTAN__API__TLS_CERT_FILE", "api.crt"),
         variable("CAPSTAN__API__TLS_KEY_FILE", "api.key"),
         variable("CAPSTAN__CA_FILE", "ca.pem"),

@@ -16,8 +16,8 @@ use types::{Address, NetworkRules};
 use url::Url;
 
 use super::named_files::NamedFiles;
-use crate::api_access::required_token;
-use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
+use crate::api_access::reading_token;
+use crate::config::{ApiSection, KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
 use crate::events::EventSettings;
 use crate::logging::LogFilter;
@@ -133,18 +133,14 @@ impl Reloader {
         let read =
             move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
         let (events, Loaded { config: new, rows }) = spawn_blocking(read).await??;
-        let (files, at_start, token_file) =
-            (self.files.clone(), Arc::clone(&self.at_start), new.api.token_file.clone());
-        let is_credential = token_file.as_deref().is_some_and(common::credentials::holds);
-        let requires_token = at_start.config.api.require_token;
-        let read = move || {
-            (
-                files.changes(&at_start.config),
-                token_file.filter(|_| requires_token).map(|file| required_token(&file)),
-            )
-        };
+        let files = self.files.clone();
+        let at_start = Arc::clone(&self.at_start);
+        let is_credential = new.api.token_file.as_deref().is_some_and(common::credentials::holds);
+        let require_token = at_start.config.api.require_token;
+        let api = ApiSection { require_token, ..new.api.clone() };
+        let read = move || (files.changes(&at_start.config), reading_token(&api));
         let (files, required) = spawn_blocking(read).await?;
-        let token = required.transpose()?.or(events.token);
+        let token = required?.or(events.token);
         let (old, urls) = (&self.config, execution_urls(&new)?);
         if new.execution.urls != old.execution.urls {
             test_execution_clients(&urls, &self.rules).await?;
@@ -166,7 +162,7 @@ impl Reloader {
         let subscribers = events.replace_subscribers(node).await?;
         self.filter.set(&new.log.level)?;
         // Until a restart drops `api.require_token`, the API needs a token.
-        let keeps_token = token.is_none() && requires_token;
+        let keeps_token = token.is_none() && require_token == Some(true);
         let has_new_token = !keeps_token && node.token.replace(token);
         node.operator_names.store(Arc::clone(&names));
         if let Some(nodes) = beacon_nodes {

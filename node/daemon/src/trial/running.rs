@@ -1,5 +1,5 @@
 //! The node that a trial runs beside, as its configuration describes it. No file that the configuration names
-//! is opened, but those of its network and its CA.
+//! is opened, but those of its network, its CA and its API token.
 
 use std::path::{Path, PathBuf};
 
@@ -116,6 +116,7 @@ impl RunningNode {
         let port = values(&settings, "api.port").pop().and_then(|port| port.parse().ok());
         let api =
             port.and_then(|port| format!("http://{}", std::net::SocketAddr::new(host, port)).parse().ok());
+        let api = api.map(|url| with_token(url, &settings, near));
         let dirs = dirs.iter().map(|dir| near.join(dir)).chain([near.to_owned()]).collect();
         let variables = if client == Client::Anchor { anchor::variables(text) } else { Vec::new() };
         Ok(Self { client, api, folders: dirs, settings, variables })
@@ -165,6 +166,15 @@ impl RunningNode {
         flags.push(Flag { key: "p2p.key_file", values });
         flags.push(Flag { key: "observer.operators", values: vec![operator.to_string()] });
         Ok(Layers { flags, ..Layers::default() })
+    }
+}
+
+/// Adds the token of a Capstan's API. If its file cannot be read, the node's refusal says what is missing.
+fn with_token(url: Url, settings: &Table, near: &Path) -> Url {
+    let file = values(settings, "api.token_file").pop().map(|file| near.join(file));
+    match file.filter(|file| file.is_file()).map(|file| crate::events::token(&file)) {
+        Some(Ok(token)) => api_client::with_login(url, &token),
+        Some(Err(_)) | None => url,
     }
 }
 

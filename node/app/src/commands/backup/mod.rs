@@ -3,6 +3,7 @@
 mod archive;
 pub mod restore;
 pub mod save;
+mod settings;
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
@@ -11,20 +12,37 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use daemon::config::{Key, Kind, Loaded};
 use daemon::events::subscribers;
+use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 /// Names of the archive's members, besides database directories.
 const HISTORY: &str = "history.json";
 const CONFIG: &str = "capstan.toml";
 const OPERATOR_KEY: &str = "operator.key";
+const NETWORK_KEY: &str = "network.key";
+const LEFT_OUT: &str = "left-out.json";
 const REGISTRY: &str = store::DatabaseFile::Registry.name();
 const JOURNAL: &str = store::DatabaseFile::Journal.name();
 
-/// The configured files to back up, each with its name in the archive.
+/// The most bytes of a file of settings.
+const MAX_SETTINGS: u64 = 1024 * 1024;
+
+/// What a restore must know of the things that a backup lacks.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct LeftOut {
+    /// The public part of an unencrypted operator key.
+    operator_public_key: Option<String>,
+    /// The names of the variables that gave settings.
+    variables: Vec<String>,
+}
+
+/// The configured files that a backup may hold, each with its name in the archive. Keys in the clear are only
+/// in those of earlier releases.
 fn saved_files(Loaded { config, .. }: &Loaded) -> impl Iterator<Item = (&'static str, &PathBuf)> {
     let files = [
         (OPERATOR_KEY, config.operator.key_file.as_ref()),
-        ("network.key", Some(&config.p2p.key_file)),
+        (NETWORK_KEY, Some(&config.p2p.key_file)),
         ("network.toml", config.network.file.as_ref()),
         ("subscribers.toml", config.events.subscribers_file.as_ref()),
     ];

@@ -19,8 +19,10 @@ use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
 use vault::HistoryBackup;
 
 use super::archive::Archive;
+use super::settings::{self, Secret};
 use super::{
-    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, create_work_dir, exists, saved_files, unsaved_files,
+    CONFIG, HISTORY, JOURNAL, LEFT_OUT, LeftOut, MAX_SETTINGS, NETWORK_KEY, OPERATOR_KEY, REGISTRY,
+    create_work_dir, exists, saved_files, unsaved_files,
 };
 use crate::commands::node_args::NodeArgs;
 use crate::exit::{decide, usage};
@@ -32,8 +34,9 @@ const WORK_PREFIX: &str = ".capstan-restore-";
 /// `capstan restore`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Restores the data directory of a stopped node, and writes the configuration and the keys if they
-are missing. A backup older than the existing slashing protection database is refused.
+Restores the data directory of a stopped node, and writes the configuration and the key if they
+are missing. Lists the files and secrets that the backup left out and that you must put back. A
+backup older than the existing slashing protection database is refused.
 
 A backup lacks anything signed after it was taken. So the restored node first checks for a
 duplicate instance of the operator, and attests from the next epoch on. Stop the old node
@@ -62,6 +65,12 @@ struct Restored {
     kept: Vec<PathBuf>,
     /// Files that the configuration names but the backup lacks.
     missing: Vec<PathBuf>,
+    /// Secrets that files of settings still have placeholders for.
+    put_back: Vec<Secret>,
+    /// Variables that the backup's node had, and that are not set here.
+    unset_variables: Vec<String>,
+    /// The network key, if the next start will make a new one.
+    new_network_key: Option<PathBuf>,
 }
 
 /// Runs the command.
@@ -70,6 +79,7 @@ struct Restored {
 /// The backup cannot be used, or does not fit what is here.
 pub fn run(args: &RestoreArgs, out: Output) -> Result<()> {
     let archive = Archive::open(&args.file)?;
+    let left_out = read_left_out(&archive)?;
     let mut done = Restored::default();
     if let Some(path) = &args.node.config {
         done.restore_file(&archive, CONFIG, path)?;
@@ -87,16 +97,34 @@ pub fn run(args: &RestoreArgs, out: Output) -> Result<()> {
         done.restore_file(&archive, name, path)?;
     }
     done.missing.extend(config.iter().flat_map(unsaved_files).filter(|path| !path.exists()));
+    let subscribers = config.as_ref().and_then(|loaded| loaded.config.events.subscribers_file.as_ref());
+    for path in args.node.config.iter().chain(subscribers).filter(|path| path.is_file()) {
+        let text = text::read(path, MAX_SETTINGS).unwrap_or_default();
+        done.put_back.extend(settings::to_put_back(path, &text));
+    }
+    done.unset_variables = left_out.variables;
+    done.unset_variables.retain(|name| std::env::var_os(name).is_none());
     out.result(&done, &done)
+}
+
+/// Backups of earlier releases have no such list.
+fn read_left_out(archive: &Archive) -> Result<LeftOut> {
+    let Some(bytes) = archive.read(LEFT_OUT)? else { return Ok(LeftOut::default()) };
+    serde_json::from_slice(&bytes).context("the backup's list of what it left out")
 }
 
 /// Fails on a different operator key. A file without a public key passes; startup checks it.
 fn refuse_other_operator(archive: &Archive, path: &Path) -> Result<()> {
-    let Some(saved) = archive.read(OPERATOR_KEY)? else { return Ok(()) };
     if !exists(path)? {
         return Ok(());
     }
-    let saved = OperatorKeyFile::parse(&text::decode(saved)?)?.public_key();
+    let saved = match archive.read(OPERATOR_KEY)? {
+        Some(file) => OperatorKeyFile::parse(&text::decode(file)?)?.public_key(),
+        None => match read_left_out(archive)?.operator_public_key {
+            Some(key) => key.parse().ok(),
+            None => return Ok(()),
+        },
+    };
     if saved.zip(operator_key::parse(path)?.public_key()).is_some_and(|(saved, here)| saved != here) {
         return Err(decide(format!(
             "operator key mismatch: {} belongs to a different operator than the backup; check both files",
@@ -134,6 +162,10 @@ impl Restored {
     fn restore_file(&mut self, archive: &Archive, name: &str, path: &Path) -> Result<()> {
         let list = match archive.read(name)? {
             _ if exists(path)? => &mut self.kept,
+            None if name == NETWORK_KEY => {
+                self.new_network_key = Some(path.to_owned());
+                return Ok(());
+            }
             None => &mut self.missing,
             Some(content) => {
                 files::create_folder(&files::folder_of(path))?;
@@ -249,6 +281,23 @@ impl fmt::Display for Restored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (word, paths) in [("restored", &self.written), ("kept", &self.kept), ("MISSING", &self.missing)] {
             paths.iter().try_for_each(|path| writeln!(f, "{word:9} {}", path.display()))?;
+        }
+        self.put_back.iter().try_for_each(|secret| writeln!(f, "PUT BACK  {secret}"))?;
+        self.unset_variables
+            .iter()
+            .try_for_each(|name| writeln!(f, "not set   {name}, which the backup's node had"))?;
+        if let Some(path) = &self.new_network_key {
+            writeln!(
+                f,
+                "new       {}: the start makes a network key. To keep the peer id, copy the old one here.",
+                path.display()
+            )?;
+        }
+        if !self.put_back.is_empty() {
+            writeln!(
+                f,
+                "The secrets marked PUT BACK are not in the backup: write them into these lines before starting the node."
+            )?;
         }
         if !self.missing.is_empty() {
             writeln!(

@@ -1,14 +1,15 @@
 //! `capstan backup`
 
-use std::fmt;
-use std::fs::File;
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
+use std::{fmt, fs};
 
 use anyhow::Context;
 use clap::Args;
-use common::files;
 use common::words::plural;
+use common::{files, text};
+use crypto::keystore::OperatorKeyFile;
+use daemon::config::{Key, Loaded};
 use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::databases;
@@ -21,8 +22,10 @@ use tempfile::NamedTempFile;
 use vault::HistoryBackup;
 
 use super::archive::{Archive, Writer};
+use super::settings::{self, Secret};
 use super::{
-    CONFIG, HISTORY, JOURNAL, OPERATOR_KEY, REGISTRY, create_work_dir, exists, saved_files, unsaved_files,
+    CONFIG, HISTORY, JOURNAL, LEFT_OUT, LeftOut, MAX_SETTINGS, NETWORK_KEY, OPERATOR_KEY, REGISTRY,
+    create_work_dir, exists, saved_files, unsaved_files,
 };
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
@@ -36,9 +39,12 @@ const WORK_PREFIX: &str = ".capstan-backup-";
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Writes one tar file that only its owner can read: slashing protection database, registry,
-journal and rewards by day, and with --config also the configuration, the operator key and the
-network key. The node may be running. The key's password, tokens and other secret files are not
-included: back them up separately.
+journal and rewards by day, and with --config also the configuration and an encrypted operator
+key. The node may be running.
+
+It holds no secret in the clear. It leaves out, and lists: passwords, tokens, TLS files, the network
+key, an unencrypted operator key, the logins, paths and queries of URLs, and comments. Keep a copy
+of these elsewhere.
 
 Example:
   capstan backup --config capstan.toml --out capstan-backup.tar")]
@@ -56,7 +62,19 @@ struct Saved<'a> {
     file: &'a Path,
     shares: usize,
     contents: Vec<&'static str>,
+    #[serde(flatten)]
+    lacks: Lacks,
+}
+
+/// What a backup leaves out.
+#[derive(Default, Serialize)]
+struct Lacks {
+    /// Whole files.
     left_out: Vec<PathBuf>,
+    secrets_left_out: Vec<Secret>,
+    /// The files that had comments.
+    comments_left_out: Vec<PathBuf>,
+    variables_left_out: Vec<String>,
 }
 
 /// Runs the command.
@@ -113,21 +131,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         writer.add(HISTORY, Cursor::new(serde_json::to_vec(history)?))?;
         contents.push(HISTORY);
     }
-    for (name, path) in
-        args.node.config.iter().map(|path| (CONFIG, path)).chain(config.iter().flat_map(saved_files))
-    {
-        if name != OPERATOR_KEY && !exists(path)? {
-            out.note(format_args!("warning: {} not found", path.display()));
-            continue;
-        }
-        if name == OPERATOR_KEY && !operator_key::is_encrypted(path)? {
-            out.note(
-                "warning: the operator key is not encrypted, so anyone who can read the backup has the key",
-            );
-        }
-        writer.add(name, File::open(path).with_context(|| format!("cannot read {}", path.display()))?)?;
-        contents.push(name);
-    }
+    let lacks = add_files(&mut writer, &mut contents, args.node.config.as_ref(), config.as_ref(), out)?;
     if config.is_none() {
         out.note("warning: without --config the backup contains no keys");
     }
@@ -142,13 +146,75 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     Archive::open(file.path()).context("backup verification failed after writing: try again")?;
     files::publish_new(file.path(), &args.out)?;
     let shares = history.as_ref().map_or(0, HistoryBackup::share_count);
-    let saved = Saved {
-        file: &args.out,
-        shares,
-        contents,
-        left_out: config.iter().flat_map(unsaved_files).collect(),
-    };
+    let saved = Saved { file: &args.out, shares, contents, lacks };
     out.result(&saved, &saved)
+}
+
+/// Adds the configuration and the files that it names, as far as they hold no secret in the clear.
+fn add_files(
+    writer: &mut Writer<impl Write>,
+    contents: &mut Vec<&'static str>,
+    config_file: Option<&PathBuf>,
+    config: Option<&Loaded>,
+    out: Output,
+) -> anyhow::Result<Lacks> {
+    let variables: Vec<_> = config.into_iter().flat_map(variables).collect();
+    let mut lacks = Lacks {
+        left_out: config.into_iter().flat_map(unsaved_files).collect(),
+        variables_left_out: variables.clone(),
+        ..Lacks::default()
+    };
+    let mut for_restore = LeftOut { operator_public_key: None, variables };
+    let named = config.into_iter().flat_map(saved_files);
+    for (name, path) in config_file.map(|path| (CONFIG, path)).into_iter().chain(named) {
+        let content = match name {
+            OPERATOR_KEY => match operator_key::parse(path)? {
+                OperatorKeyFile::Encrypted(_) => Some(fs::read(path).with_context(|| cannot_read(path))?),
+                OperatorKeyFile::Plain(key) => {
+                    for_restore.operator_public_key = Some(key.public_key().to_base64());
+                    None
+                }
+            },
+            _ if !exists(path)? => {
+                out.note(format_args!("warning: {} not found", path.display()));
+                continue;
+            }
+            NETWORK_KEY => None,
+            _ => lacks.redact(path)?,
+        };
+        match content {
+            Some(content) => {
+                writer.add(name, Cursor::new(content))?;
+                contents.push(name);
+            }
+            None => lacks.left_out.push(path.clone()),
+        }
+    }
+    writer.add(LEFT_OUT, Cursor::new(serde_json::to_vec_pretty(&for_restore)?))?;
+    Ok(lacks)
+}
+
+fn cannot_read(path: &Path) -> String {
+    format!("cannot read {}", path.display())
+}
+
+/// The names of the variables that give settings.
+fn variables(loaded: &Loaded) -> impl Iterator<Item = String> {
+    loaded
+        .rows
+        .iter()
+        .filter_map(|row| Some(Key::find(row.key)?.variable()).filter(|name| *name == row.source))
+}
+
+impl Lacks {
+    /// Reads a file of settings without its secrets, and lists them. `None` if they cannot be told apart.
+    fn redact(&mut self, path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+        let text = text::read(path, MAX_SETTINGS).with_context(|| cannot_read(path))?;
+        let Some(redacted) = settings::redact(path, &text) else { return Ok(None) };
+        self.secrets_left_out.extend(redacted.secrets);
+        self.comments_left_out.extend(redacted.had_comments.then(|| path.to_owned()));
+        Ok(Some(redacted.text.into_bytes()))
+    }
 }
 
 /// Explains why the signing history is not the one the shares were armed in, if so. Backing it up would push
@@ -236,6 +302,12 @@ impl fmt::Display for Saved<'_> {
             plural(self.shares, "share"),
             self.contents.join(", ")
         )?;
-        self.left_out.iter().try_for_each(|path| write!(f, "\nnot included: {}", path.display()))
+        let Lacks { left_out, secrets_left_out, comments_left_out, variables_left_out } = &self.lacks;
+        let files = left_out.iter().map(|path| path.display().to_string());
+        let secrets = secrets_left_out.iter().map(Secret::to_string);
+        let comments = comments_left_out.iter().map(|path| format!("the comments in {}", path.display()));
+        let variables = variables_left_out.iter().map(|name| format!("the variable {name}"));
+        let mut all = files.chain(secrets).chain(comments).chain(variables);
+        all.try_for_each(|what| write!(f, "\nnot included: {what}"))
     }
 }

@@ -6,13 +6,11 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf, absolute};
 
 use anyhow::{Context, Result};
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use common::{files, networks};
-use crypto::keystore::{Password, encrypt_operator_key};
 use crypto::rsa::OperatorPrivateKey;
 use daemon::config::NodeConfig;
 use daemon::config::go_node::set;
-use daemon::keys::{operator_key, password};
+use daemon::keys::operator_key;
 use nix::unistd::{Gid, Uid, geteuid, setgid, setgroups, setuid};
 use rustix::fs::{Access, access};
 use toml::Table;
@@ -20,11 +18,10 @@ use zeroize::Zeroizing;
 
 use super::clients::{self, Clients};
 use super::{InitArgs, PACKAGE_CONFIG};
+use crate::commands::new_key_file::{self, KEY, PASSWORD};
 use crate::exit::usage;
 use crate::output::Output;
 
-const KEY: &str = "operator.json";
-const PASSWORD: &str = "operator.pass";
 const NETWORK: &str = "network.toml";
 const PACKAGE_DATA: &str = "/var/lib/capstan";
 const HEADER: &str =
@@ -60,6 +57,10 @@ impl Directory {
             let text = |path: &PathBuf| files::read_secret(path).ok().map(|file| file.text);
             given.is_some_and(|given| text(given) != existing.and_then(text))
         };
+        // A plain key was encrypted on its way here, so the files differ.
+        let public_key = |path: Option<&PathBuf>| operator_key::parse(path?).ok()?.public_key();
+        let key_file = existing.operator.key_file.as_ref();
+        let is_same_key = public_key(args.key.as_ref()).is_some_and(|key| Some(key) == public_key(key_file));
         let network = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
         let chain_id = daemon::setup::rules(existing).ok().map(|rules| rules.chain_id);
         let data_dir = args.data_dir.as_ref().map(absolute).transpose()?;
@@ -72,7 +73,7 @@ impl Directory {
             ),
             ("network", network.is_some_and(|rules| Some(rules.chain_id) != chain_id)),
             ("data_dir", data_dir.is_some_and(|path| path != existing.data_dir)),
-            ("operator.key_file", other_file(args.key.as_ref(), existing.operator.key_file.as_ref())),
+            ("operator.key_file", !is_same_key && other_file(args.key.as_ref(), key_file)),
             (
                 "operator.password_file",
                 other_file(args.password_file.as_ref(), existing.operator.password_file.as_ref()),
@@ -131,6 +132,12 @@ impl Directory {
                 )));
             }
             let is_encrypted = operator_key::is_encrypted(&key)?;
+            // A plain key that is in place already stays: nothing is overwritten.
+            if !is_encrypted && !self.has_copy(&key, KEY) {
+                self.encrypt(&operator_key::open(&key, None, out)?, password_file.as_deref(), out)?;
+                new_key_file::note_plain_original(&key, out);
+                return Ok(true);
+            }
             let password_file = password_file.filter(|_| is_encrypted);
             if is_encrypted && password_file.is_none() {
                 return Err(usage(format!(
@@ -150,18 +157,19 @@ impl Directory {
                 data_dir.display()
             )));
         }
-        let password = if let Some(file) = password_file {
-            self.copy(&file, PASSWORD)?;
-            password::from_file(&file, out)?
-        } else {
-            let secret = Zeroizing::new(rand::random::<[u8; 24]>());
-            let text = Zeroizing::new(BASE64_STANDARD.encode(secret.as_slice()));
-            self.planned.push((self.path.join(PASSWORD), text.clone()));
-            Password::new(&text)?
-        };
-        let text = encrypt_operator_key(&OperatorPrivateKey::generate()?, &password, &mut rand::rng())?;
-        self.planned.push((self.path.join(KEY), Zeroizing::new(format!("{text}\n"))));
+        self.encrypt(&OperatorPrivateKey::generate()?, password_file.as_deref(), out)?;
         Ok(true)
+    }
+
+    /// Plans the encrypted key and its password.
+    fn encrypt(&mut self, key: &OperatorPrivateKey, password_file: Option<&Path>, out: Output) -> Result<()> {
+        let files = new_key_file::encrypted(key, password_file, &self.path, out)?;
+        files.into_iter().try_for_each(|(name, text)| self.add(name, text))
+    }
+
+    fn has_copy(&self, of: &Path, name: &str) -> bool {
+        let text = |path: &Path| files::read_secret(path).ok().map(|file| file.text);
+        text(&self.path.join(name)).is_some_and(|there| Some(there) == text(of))
     }
 
     /// Finds a configuration using the key: a duplicate instance.
@@ -175,7 +183,12 @@ impl Directory {
 
     /// Plans a file copy, unless it exists.
     fn copy(&mut self, from: &Path, name: &str) -> Result<()> {
-        let (path, text) = (self.path.join(name), files::read_secret(from)?.text);
+        self.add(name, files::read_secret(from)?.text)
+    }
+
+    /// Plans a file, unless it exists with this content.
+    fn add(&mut self, name: &str, text: Zeroizing<String>) -> Result<()> {
+        let path = self.path.join(name);
         if !files::read_secret(&path).is_ok_and(|there| there.text == text) {
             files::refuse_existing(&path)?;
             self.planned.push((path, text));

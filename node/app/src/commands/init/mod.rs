@@ -59,7 +59,7 @@ pub struct InitArgs {
     /// Data directory [default: /var/lib/capstan for /etc/capstan, else data beside the configuration]
     #[arg(long, value_name = "DIR", value_parser = super::node_args::data_dir_parser())]
     pub data_dir: Option<PathBuf>,
-    /// An operator key to copy, instead of making one
+    /// An operator key to copy, instead of making one; an unencrypted key is encrypted
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
     /// A password file to copy, instead of making one

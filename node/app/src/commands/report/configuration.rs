@@ -10,7 +10,9 @@ use daemon::config::{KEYS, Key, Kind, Layers, Loaded, load};
 use daemon::describe::{self, Description};
 use daemon::events::subscribers;
 
+use super::personal;
 use crate::commands::node_args::trust_ca_file;
+use crate::commands::pseudonyms::Pseudonyms;
 
 /// Max bytes of a configuration, token or header file.
 const MAX_FILE: u64 = 1024 * 1024;
@@ -81,11 +83,9 @@ impl Configuration {
         self.is_set(key).then(|| paths.find(|path| path.is_file()).unwrap_or_default())
     }
 
-    /// The API token file, if the node requires one.
+    /// The API token file, if the node has one.
     pub(super) fn token_file(&self) -> Option<PathBuf> {
-        let required = self.in_force.get("api.require_token").or(self.values.get("api.require_token"));
-        self.file("api.token_file")
-            .filter(|path| path.is_file() && required.is_some_and(|word| word == "true"))
+        self.file("api.token_file").filter(|path| path.is_file())
     }
 
     pub(super) fn data_dir(&self) -> Option<PathBuf> {
@@ -98,6 +98,18 @@ impl Configuration {
             Some(SocketAddr::new(listen, self.values.get("api.port")?.parse().ok()?))
         };
         self.api.or_else(configured)
+    }
+
+    /// Adds the hosts, paths and names in the settings, and in the file of subscribers.
+    pub(super) fn add_personal_details(&self, names: &mut Pseudonyms) {
+        for (key, value) in self.values.iter().chain(&self.in_force) {
+            personal::add_setting(names, key, value);
+        }
+        personal::add_addresses_in(names, &self.raw);
+        if let Some(path) = self.file("events.subscribers_file") {
+            personal::add_subscribers(names, &read_file(&path).unwrap_or_default());
+            subscribers::named_files(&path).iter().for_each(|file| names.add_path(file));
+        }
     }
 
     /// Collects the secrets a server may have seen. Keys and the operator key's password never leave the

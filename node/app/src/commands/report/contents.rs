@@ -6,11 +6,12 @@ use common::time::{iso8601, unix_millis, unix_seconds};
 use serde::Serialize;
 
 use super::scrub::Scrubber;
+use crate::commands::pseudonyms::{self, Pseudonyms};
 
 /// Top directory in the tar.
 const TOP_DIR: &str = "capstan-report";
-const IDENTIFYING: &str = "the operator's id, public keys of validators and shares, addresses of owners and fee recipients, \
-    IP addresses and ids of this node and its peers, host names of its clients, and paths on its machine";
+const IDENTIFYING: &str = "what the chain shows of this operator: its id, public keys of validators and shares, \
+    addresses of owners and fee recipients";
 
 enum Content {
     Text(String),
@@ -63,6 +64,7 @@ pub(super) struct Summary {
     pub created: String,
     parts: Vec<IncludedPart>,
     missing: Vec<Missing>,
+    left_out: String,
     identifying: &'static str,
 }
 
@@ -89,8 +91,15 @@ pub(super) struct Contents {
 impl Contents {
     pub(super) fn new(scrubber: Scrubber) -> Self {
         let created = iso8601(unix_millis());
-        let summary = Summary { created, parts: Vec::new(), missing: Vec::new(), identifying: IDENTIFYING };
+        let left_out = format!("graffiti, your names for operators, {}", pseudonyms::REPLACED);
+        let summary =
+            Summary { created, parts: Vec::new(), missing: Vec::new(), left_out, identifying: IDENTIFYING };
         Self { scrubber, summary, files: Vec::new() }
+    }
+
+    /// For adding names that the parts from now on must not hold.
+    pub(super) fn names(&mut self) -> &mut Pseudonyms {
+        self.scrubber.names()
     }
 
     /// Adds a part, or why it is missing.
@@ -156,6 +165,7 @@ impl fmt::Display for Summary {
             writeln!(f, "missing: {}\n    {because}", names.join(", "))?;
         }
         writeln!(f, "It holds no key, password or token, and not the node's log.")?;
+        writeln!(f, "Left out: {}.", self.left_out)?;
         write!(f, "Identifying: {}.", self.identifying)
     }
 }

@@ -6,6 +6,7 @@ mod contents;
 mod disks;
 mod history;
 mod ledger;
+mod personal;
 mod running;
 mod scrub;
 mod system;
@@ -27,6 +28,7 @@ use self::disks::{Destination, Disks};
 use self::ledger::Slots;
 use self::scrub::Scrubber;
 use super::node_args::NodeArgs;
+use super::pseudonyms::Pseudonyms;
 use crate::ledger::endpoint::{Endpoint, parse_url, read_token_file};
 use crate::ledger::source::Source;
 use crate::output::Output;
@@ -43,8 +45,9 @@ history (EIP-3076), settings and versions. The node may be running, hung or stop
 configuration may be broken: a part that cannot be had is listed with the reason. The data
 directory is only read. Run it as the node's user.
 
-The report holds no key, password or token, and URLs have only scheme, host and port. It does
-identify the operator: it has IP addresses, host names and validators' public keys.
+The report holds no key, password or token. IP addresses, host names, peer ids and the names in
+paths are replaced by labels; graffiti and your names for operators are left out. It does have
+what the chain shows: the operator's id, and its validators' public keys and owners.
 
 Examples:
   capstan report --config capstan.toml
@@ -120,7 +123,15 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     let mut secrets = configuration.secrets();
     told_url.iter().for_each(|url| secrets.add_url(url.as_str()));
     token.iter().for_each(|token| secrets.add(token));
-    let mut contents = Contents::new(Scrubber::new(secrets));
+    let mut names = Pseudonyms::default();
+    configuration.add_personal_details(&mut names);
+    told_url.iter().for_each(|url| names.add_address(url.as_str()));
+    let sources = own.iter().flatten().flat_map(|own| &own.settings).map(|setting| setting.source.as_str());
+    let node_files = sources.filter(|source| is_file_name(source)).map(Path::new);
+    let given = [&args.node.config, &args.token_file, &data_dir].into_iter().flatten().map(PathBuf::as_path);
+    given.chain(node_files).for_each(|path| names.add_path(path));
+    names.add_this_machine();
+    let mut contents = Contents::new(Scrubber::new(secrets, names));
 
     let api = match told_url {
         Some(url) => Ok(Endpoint::Url(url)),
@@ -138,6 +149,11 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     destination.write(&subject.disks, &summary, &tar, out)
 }
 
+/// Whether a setting's source is the configuration file.
+fn is_file_name(source: &str) -> bool {
+    source != "default" && !source.starts_with("--") && !source.starts_with("CAPSTAN__")
+}
+
 /// Adds settings and versions: the running node's own, or else those of the configuration.
 async fn describe(
     own: anyhow::Result<Option<Description>>,
@@ -148,7 +164,7 @@ async fn describe(
     let (own, unasked) = own.map_or_else(|error| (None, Some(error)), |own| (own, None));
     let status = subject.node.as_ref().ok().map(|(_, status)| status);
     let node = own.as_ref().map(|own| &own.version).or(status.map(|status| &status.version)).cloned();
-    let (description, source, note) = match (own, &configuration.loaded) {
+    let (mut description, source, note) = match (own, &configuration.loaded) {
         (Some(own), loaded) => {
             let note = loaded.as_ref().err().filter(|_| configuration.has_file());
             (Ok(own), "of the running node", note.cloned())
@@ -160,6 +176,7 @@ async fn describe(
         }
         (None, Err(why)) => (Err(why), "", None),
     };
+    description.iter_mut().for_each(|found| personal::withhold_in_settings(&mut found.settings));
     let settings = description.as_ref().map_err(|why| anyhow!("{why}"));
     let settings = settings.and_then(|found| Part::json(format!("the settings {source}"), &found.settings));
     contents.add("settings.json", settings.map(|part| part.with_notes(note)));

@@ -12,6 +12,7 @@ use store::JournalDb;
 
 use super::configuration::Configuration;
 use super::contents::{Contents, Part};
+use super::personal;
 use crate::commands::status::StatusText;
 use crate::ledger::endpoint::{DEFAULT_API_ADDRESS, Endpoint};
 use crate::ledger::source::Source;
@@ -61,7 +62,8 @@ pub(super) async fn collect(
     })?;
     let ask =
         |(_, route, _)| client.send::<Value>(Method::GET, route, move |request| request.timeout(timeout));
-    let answers = join_all(ROUTES.map(ask)).await;
+    let mut answers = join_all(ROUTES.map(ask)).await;
+    answers.iter_mut().flatten().for_each(|answer| personal::withhold_in_answer(contents.names(), answer));
     let status = match answers.first() {
         Some(Ok(answer)) => {
             api::Status::deserialize(answer).map_err(|error| format!("unexpected status: {error}"))

@@ -1,9 +1,11 @@
 //! Final redaction pass: parts are built without secrets, but older records and nodes may quote a server's
-//! message verbatim.
+//! message verbatim. Personal details get their labels here too.
 
 use std::collections::HashSet;
 
 use common::Secrets;
+
+use crate::commands::pseudonyms::Pseudonyms;
 
 /// Max strings cached as free of secrets; others are searched each time. A ledger repeats the same keys and
 /// words.
@@ -11,16 +13,23 @@ const MAX_REMEMBERED: usize = 100_000;
 
 pub(super) struct Scrubber {
     secrets: Secrets,
+    names: Pseudonyms,
     harmless: HashSet<String>,
 }
 
 impl Scrubber {
-    pub(super) fn new(secrets: Secrets) -> Self {
-        Self { secrets, harmless: HashSet::new() }
+    pub(super) fn new(secrets: Secrets, names: Pseudonyms) -> Self {
+        Self { secrets, names, harmless: HashSet::new() }
     }
 
-    pub(super) fn text(&self, text: &str) -> String {
-        with_bare_urls(&self.secrets.hide(text))
+    /// For adding names.
+    pub(super) fn names(&mut self) -> &mut Pseudonyms {
+        self.harmless.clear();
+        &mut self.names
+    }
+
+    pub(super) fn text(&mut self, text: &str) -> String {
+        self.names.hide(&with_bare_urls(&self.secrets.hide(text)))
     }
 
     /// Redacts string values only, so the JSON stays valid and keeps its keys and numbers whatever the
@@ -73,7 +82,7 @@ mod tests {
         ["slot", "12345", "a\"b\\c-1"].into_iter().for_each(|secret| secrets.add(secret));
         let json = r#"{"slot":12345,"why":["no slot: 12345","a\"b\\c-1","slots","slots"],"wei":340282366920938463463374607431768211455}"#;
         assert_eq!(
-            Scrubber::new(secrets).json(json).unwrap(),
+            Scrubber::new(secrets, Pseudonyms::default()).json(json).unwrap(),
             r#"{"slot":12345,"why":["no ***: ***","***","slots","slots"],"wei":340282366920938463463374607431768211455}"#
         );
     }

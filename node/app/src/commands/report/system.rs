@@ -14,6 +14,9 @@ use super::disks;
 
 /// Max data directory entries to list.
 const MAX_ENTRIES: usize = 100;
+/// How the names of the node's own entries begin. Others are the user's, and are not named.
+const OWN_ENTRIES: &str = "capstan.toml ceremonies checkpoints control.sock credentials.path history. journal \
+    lost+found network.key peers. proofs registry rewards score";
 
 pub(super) fn part(data_dir: Option<&Path>) -> anyhow::Result<Part> {
     let line = |path: &str, start: &str| {
@@ -52,6 +55,8 @@ fn listing(dir: &Path) -> io::Result<Value> {
             if databases.contains(&name.as_str()) { disks::size(&entry.path(), None) } else { found.len() };
         let modified = iso8601(u64::try_from(found.mtime()).unwrap_or_default().saturating_mul(1_000));
         let mode = format!("{:o}", found.mode() & 0o7777);
+        let is_own = OWN_ENTRIES.split(' ').any(|start| name.starts_with(start));
+        let name = if is_own { &name } else { "(not shown)" };
         Some(json!({ "name": name, "bytes": bytes, "mode": mode, "user": found.uid(), "modified": modified }))
     };
     let (free, all) = disks::space(dir)?;

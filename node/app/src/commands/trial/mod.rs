@@ -148,7 +148,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     for path in REPORTS.map(|name| config.data_dir.join(name)).into_iter().filter(|path| path.exists()) {
         std::fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
     }
-    let secrets = Secrets::of(&config, node.api.as_ref());
+    let mut secrets = Secrets::of(&config, node.api.as_ref());
     let order = Order { operator, node, epochs: args.epochs, asks_block: !args.no_block };
 
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
@@ -162,7 +162,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     };
     checks.extend(findings::of(&seen, &order, &config, &rules));
 
-    let report = Report::new(&order, &rules, seen, checks, &secrets);
+    let report = Report::new(&order, &rules, seen, checks, &mut secrets);
     let json = serde_json::to_string_pretty(&report)?;
     for (name, text) in REPORTS.into_iter().zip([report.to_string(), json]) {
         if let Err(error) = files::replace(&config.data_dir.join(name), format!("{text}\n").as_bytes()) {

@@ -9,6 +9,7 @@ use types::NetworkRules;
 
 use super::secrets::Secrets;
 use crate::commands::doctor::report::{self as doctor, Finding, Grade};
+use crate::commands::pseudonyms;
 
 /// Steps no trial covers.
 const NEEDS_A_KEY: &str = "decrypting shares, signing, submitting, exits, MEV builder blocks";
@@ -58,6 +59,7 @@ pub(super) struct Report {
     beacon_requests: BTreeMap<&'static str, u64>,
     resources: Option<Usage>,
     not_tried: Vec<&'static str>,
+    left_out: String,
 }
 
 /// Duties not done for one reason: their count and first example.
@@ -88,10 +90,13 @@ impl Report {
         rules: &NetworkRules,
         seen: Seen,
         mut checks: Vec<Finding>,
-        secrets: &Secrets,
+        secrets: &mut Secrets,
     ) -> Self {
         let Seen { tally, mut trips, counters, validators, usage, first_slot, .. } = seen;
-        checks.iter_mut().for_each(|finding| finding.detail = secrets.hide(&finding.detail));
+        for finding in &mut checks {
+            finding.detail = secrets.hide(&finding.detail);
+            finding.advice = finding.advice.as_ref().map(|advice| secrets.hide(advice).into());
+        }
         trips.iter_mut().for_each(|trip| trip.message = secrets.hide(&trip.message));
         let mut duties = BTreeMap::<_, BTreeMap<_, _>>::new();
         for ((role, outcome), count) in &tally.duties {
@@ -141,6 +146,7 @@ impl Report {
             beacon_requests,
             resources: usage,
             not_tried,
+            left_out: format!("passwords, access keys, {}", pseudonyms::REPLACED),
         }
     }
 
@@ -175,6 +181,7 @@ impl fmt::Display for Report {
         for (verdict, rules) in [("rejected", &self.messages.rejected), ("ignored", &self.messages.ignored)] {
             rules.iter().try_for_each(|(rule, count)| writeln!(f, "messages {verdict}: {count} x {rule}"))?;
         }
+        writeln!(f, "left out: {}", self.left_out)?;
         writeln!(f, "not tried: {}\n", self.not_tried.join("; "))?;
         match self.verdict {
             Verdict::Good if self.findings.grade == Grade::Ok => write!(f, "verdict: good"),

@@ -1,13 +1,16 @@
-//! Redacts the clients' addresses in a report. Our own messages show only scheme, host and port, but a
-//! provider's host name may identify an account, and a server's error may echo the request's path or headers.
+//! Redacts a report. Our own messages show only scheme, host and port, but a provider's host name may
+//! identify an account, and a server's error may echo the request's path or headers.
+
+use std::path::Path;
 
 use daemon::config::NodeConfig;
 use url::Url;
 
+use crate::commands::pseudonyms::Pseudonyms;
+
 pub(super) struct Secrets {
     keys: common::Secrets,
-    /// Host names and their replacements, longest first.
-    hosts: Vec<(String, String)>,
+    names: Pseudonyms,
 }
 
 impl Secrets {
@@ -19,28 +22,36 @@ impl Secrets {
             &config.checkpoint.sources,
         ];
         let urls = lists.into_iter().flatten().filter_map(|url| url.parse().ok());
-        Self::in_urls(urls.chain(api.cloned()))
+        let mut secrets = Self::in_urls(urls.chain(api.cloned()));
+        let names = &mut secrets.names;
+        config
+            .p2p
+            .external_address
+            .iter()
+            .filter_map(network::Host::name)
+            .for_each(|host| names.add_host(host));
+        for peer in &config.p2p.trusted_peers {
+            peer.to_string().split('/').nth(2).iter().for_each(|host| names.add_host(host));
+        }
+        let checkpoints = config.checkpoint.sources.iter().filter(|source| !source.contains("://"));
+        checkpoints.for_each(|file| names.add_path(Path::new(file)));
+        [&config.ca_file, &config.network.file].into_iter().flatten().for_each(|file| names.add_path(file));
+        names.add_path(&config.data_dir);
+        names.add_this_machine();
+        secrets
     }
 
     fn in_urls(urls: impl Iterator<Item = Url>) -> Self {
-        let (mut keys, mut all, mut hosts) = (common::Secrets::default(), Vec::new(), Vec::new());
+        let mut secrets = Self { keys: common::Secrets::default(), names: Pseudonyms::default() };
         for url in urls {
-            let host = url.host_str().filter(|_| !common::http::is_local(&url)).map(str::to_owned);
-            if let Some(host) = host.filter(|host| !hosts.contains(host)) {
-                let label = format!("host-{}", hosts.len() + 1);
-                all.push((format!("://{host}"), format!("://{label}")));
-                // An undotted name may also be an ordinary word.
-                all.extend(host.contains('.').then(|| (host.clone(), label)));
-                hosts.push(host);
-            }
-            keys.add_url(url.as_str());
+            secrets.keys.add_url(url.as_str());
+            secrets.names.add_address(url.as_str());
         }
-        all.sort_by_key(|(host, _)| std::cmp::Reverse(host.len()));
-        Self { keys, hosts: all }
+        secrets
     }
 
-    pub(super) fn hide(&self, text: &str) -> String {
-        self.hosts.iter().fold(self.keys.hide(text), |text, (host, instead)| text.replace(host, instead))
+    pub(super) fn hide(&mut self, text: &str) -> String {
+        self.names.hide(&self.keys.hide(text))
     }
 }
 
@@ -55,7 +66,7 @@ mod tests {
             "http://beacon:5052/short",
             "http://127.0.0.1:8545",
         ];
-        let secrets = Secrets::in_urls(urls.into_iter().map(|url| url.parse().unwrap()));
+        let mut secrets = Secrets::in_urls(urls.into_iter().map(|url| url.parse().unwrap()));
         for (text, shown) in [
             ("https://nd-123.provider.example:443: down", "https://host-1:443: down"),
             ("no address for nd-123.provider.example", "no address for host-1"),

@@ -88,6 +88,7 @@ fn without_the_token_only_the_probes_answer_and_give_no_reason() {
         curl(&place, 401, &format!("{given}x {URL}/metrics"));
         assert!(curl(&place, 503, &format!("{given} {URL}/readyz")).contains("beacon"));
     }
+    curl(&place, 403, &format!("{bearer} -H Host:page.example {URL}/metrics"));
     curl(&place, 401, &format!("{login} -X POST {URL}/v1/events/test"));
     curl(&place, 200, &format!("{bearer} -X POST {URL}/v1/events/test"));
     let metrics = format!("http://{}:26001", place.address);
@@ -101,6 +102,63 @@ fn without_the_token_only_the_probes_answer_and_give_no_reason() {
         );
     }
     assert!(node.get("/v1/status").contains("HTTPS only"));
+    node.stop();
+}
+
+#[test]
+fn a_token_alone_protects_every_port_that_other_machines_reach() {
+    let place = secured();
+    edit(&place, "capstan.toml", |text| {
+        let before = text.split("[api]").next().unwrap();
+        format!(
+            "{before}[api]\nlisten = '0.0.0.0'\nport = 26003\ntoken_file = 'api.token'\n\
+             [metrics]\nlisten = '0.0.0.0'\nport = 26004\n"
+        )
+    });
+    let node = answering(&place);
+    let api = format!("http://{}:26003", place.address);
+    let metrics = format!("http://{}:26004", place.address);
+    for url in [format!("{api}/v1/status"), format!("{api}/"), format!("{metrics}/metrics")] {
+        curl(&place, 401, &url);
+        curl(&place, 200, &format!("--oauth2-bearer {TOKEN} {url}"));
+    }
+    assert!(!curl(&place, 503, &format!("{metrics}/readyz")).contains("beacon"));
+    curl(&place, 200, &format!("--oauth2-bearer {TOKEN} -H Host:ssv-node:15000 {metrics}/metrics"));
+    curl(&place, 403, &format!("--oauth2-bearer {TOKEN} -H Host:page.example {metrics}/metrics"));
+    ends(&capstan(&place, "status --config capstan.toml"), 0, "NOT READY");
+    ends(&capstan(&place, "report --config capstan.toml --out report.tar"), 0, "the status in words");
+    let mut in_container = place.command(&["status"]);
+    in_container.env("CAPSTAN__API__TOKEN_FILE", "api.token").env("CAPSTAN__API__PORT", "26003");
+    ends(&Ended::of(in_container.output().unwrap()), 0, "NOT READY");
+    node.stop();
+
+    edit(&place, "capstan.toml", |text| text.replace("[api]", "[api]\nrequire_token = false"));
+    let node = answering(&place);
+    curl(&place, 200, &format!("{api}/v1/status"));
+    curl(&place, 200, &format!("{metrics}/metrics"));
+    node.stop();
+}
+
+#[test]
+fn on_loopback_a_proxy_needs_the_token_and_a_foreign_name_gets_only_the_probes() {
+    let place = secured();
+    edit(&place, "capstan.toml", |text| {
+        let api = "token_file = 'api.token'\nallowed_hosts = ['proxy.example']\n";
+        format!("{}[metrics]\nlisten = '{}'\nport = 26001\n", text.replace(SECURED, api), place.address)
+    });
+    let node = answering(&place);
+    for port in [26000, 26001] {
+        let url = format!("http://{}:{port}", place.address);
+        curl(&place, 200, &format!("{url}/metrics"));
+        for proxied in ["-H Host:proxy.example", "-H X-Forwarded-For:192.0.2.1"] {
+            curl(&place, 401, &format!("{proxied} {url}/metrics"));
+            curl(&place, 200, &format!("{proxied} --oauth2-bearer {TOKEN} {url}/metrics"));
+        }
+        for foreign in ["-H Host:page.example", "-H Host:page"] {
+            curl(&place, 403, &format!("{foreign} {url}/metrics"));
+            assert!(!curl(&place, 503, &format!("{foreign} {url}/readyz")).contains("beacon"));
+        }
+    }
     node.stop();
 }
 
@@ -293,7 +351,8 @@ fn an_open_api_beyond_loopback_is_warned_of() {
         ("0.0.0.0", false, true, 1),
         ("::ffff:127.0.0.1", false, false, 0),
     ] {
-        (config.api.listen, config.api.require_token) = (listen.parse().unwrap(), has_token);
+        config.api.listen = listen.parse().unwrap();
+        config.api.require_token = Some(has_token);
         config.api.tls_cert_file = has_tls.then(|| "api.pem".into());
         assert_eq!(daemon::api_access::warnings(&config).len(), warnings, "{listen}");
     }

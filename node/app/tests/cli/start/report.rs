@@ -117,7 +117,7 @@ fn a_stopped_node_is_reported_and_its_directory_stays_as_it_is() {
     let file = place.path(written["file"].as_str().unwrap());
     let report = Report { files: unpacked(&fs::read(&file).unwrap()), said: written.to_string() };
     assert_eq!(mode(&file), 0o600);
-    assert!(written["identifying"].as_str().unwrap().contains("IP addresses"));
+    assert!(written["left_out"].as_str().unwrap().contains("IP addresses"));
     report.assert_lacks("status.json", "no node is running");
     assert_eq!((report.slots(), report.text("events.jsonl")), (vec![40, 200], ""));
     assert_eq!(report.json("shares.json")[0]["attestations"].as_array().unwrap().len(), 2);
@@ -226,4 +226,38 @@ fn a_history_that_is_kept_elsewhere_too_is_named() {
     );
     assert_eq!(report.json("versions.json")["clients"][2]["kind"], "signer");
     assert_eq!(report.json("slashing-protection.json")["data"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn a_report_does_not_tell_where_the_node_runs_or_who_runs_it() {
+    let place = place(&nowhere().replace("127.0.0.1", "localhost"));
+    fs::create_dir_all(place.path("mallory/Zoe Lee")).unwrap();
+    place.write("mallory/names.txt", "1 = Rumpel\n", 0o600);
+    place.write("mallory/Zoe Lee/tax-return.pdf", "", 0o600);
+    place.write("hook.secret", &"QUJD".repeat(11), 0o600);
+    let hook = "name = 'zoes-phone'\nsecret_file = 'hook.secret'\nallow_private = ['127.0.0.1']";
+    place.write("hooks.toml", &format!("[[webhook]]\nurl = '{}'\n{hook}", nowhere()), 0o600);
+    let config = fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let config = config
+        .replace("\"data\"", "\"mallory/Zoe Lee\"")
+        .replace("[p2p]", "[p2p]\nexternal_address = '203.0.113.77'")
+        + "allowed_hosts = ['villa.example']\noperator_names_file = 'mallory/names.txt'\n\
+           [proposals]\ngraffiti = 'Kilroy was here'\n[traces]\nservice_name = 'acme-staking'\n\
+           [events]\nsubscribers_file = 'hooks.toml'\n";
+    place.write("capstan.toml", &config, 0o600);
+    let file = place.path("capstan.toml");
+    let mut node = Node::with(&place, &["run", "--config", file.to_str().unwrap()]);
+    node.until("answering");
+    let running = Report::of(&place, &["--data-dir", "mallory/Zoe Lee"]);
+    assert!(running.text("subscribers.json").contains("\"name-"), "{}", running.said);
+    node.stop();
+    let stopped = Report::of(&place, &CONFIG);
+    assert_eq!(stopped.setting("p2p.external_address")["value"], "ip-1");
+    assert_eq!(stopped.setting("api.allowed_hosts")["value"], "host-1");
+    let directory = file.parent().unwrap().file_name().unwrap().to_str().unwrap();
+    let details =
+        ["mallory", "Zoe", "zoes", "tax-return", "203.0.113", "villa", "Rumpel", "Kilroy", "acme", directory];
+    for (name, text) in running.files.iter().chain(&stopped.files) {
+        assert_eq!(details.iter().find(|detail| text.contains(**detail)), None, "{name}: {text}");
+    }
 }

@@ -226,6 +226,22 @@ fn the_report_of_a_node_with_passwords_in_its_urls_holds_none_of_them() {
 }
 
 #[test]
+fn the_backup_of_such_a_node_holds_none_of_them_either() {
+    let place = place_with_secrets();
+    // Without the record of an older version.
+    fs::remove_dir_all(place.path("data")).unwrap();
+    let mut node = Node::of(&place, with_variables(place.command(&["run", "--config", "capstan.toml"])));
+    node.until("answering");
+    while !node.get("/v1/events/subscribers").contains("echo") {
+        thread::sleep(Duration::from_millis(50));
+    }
+    node.stop();
+    let saved = place.run(&["backup", "--config", "capstan.toml", "--out", "saved.tar"]);
+    assert_clean("the command's output", &saved.stdout);
+    assert_clean("the backup", &String::from_utf8_lossy(&fs::read(place.path("saved.tar")).unwrap()));
+}
+
+#[test]
 fn a_broken_configuration_gives_no_secret_away() {
     let place = place_with_secrets();
     let config = fs::read_to_string(place.path("capstan.toml")).unwrap();
