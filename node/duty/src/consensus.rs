@@ -202,7 +202,8 @@ impl Consensus {
         if self.decided && duty_is_running {
             return Err(RefusalCode::SkipConsensusMessageAsConsensusHasFinished.into());
         }
-        let (kind, round) = (message.kind(), message.round());
+        let kind = message.kind();
+        let round = message.round();
         let by_many = kind == QbftMessageType::Commit && message.signers().len() > 1;
         let unknown =
             message.qbft_message().height == self.slot && self.controller.instance(self.slot).is_none();

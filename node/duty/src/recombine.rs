@@ -141,7 +141,8 @@ pub fn recombine_with_keys(
     for (_, task) in tasks {
         hashed.entry(task.id.root).or_insert_with(|| HashedRoot::shared(task.id.root));
     }
-    let (mut batch, mut order) = (Vec::new(), Vec::new());
+    let mut batch = Vec::new();
+    let mut order = Vec::new();
     let mut results: Vec<Result<SignatureBytes, Vec<OperatorId>>> = vec![Err(Vec::new()); tasks.len()];
     for (place, (keys, task)) in tasks.iter().enumerate() {
         if let Some(item) = pair_with_share_keys(task, keys, &hashed) {

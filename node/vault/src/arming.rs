@@ -79,7 +79,8 @@ impl Vault {
         shares: impl Iterator<Item = (SignerId, WatermarkFloor)>,
         arming: LoadReason,
     ) -> Result<Vec<Watermarks>> {
-        let (floors, mut closed) = (&self.keys.floors, Vec::new());
+        let floors = &self.keys.floors;
+        let mut closed = Vec::new();
         let recorded = SlashingDbTxn::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
             for (share, floor) in shares {

@@ -32,7 +32,8 @@ impl TemporaryMinWatermarks {
     pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: WatermarkFloor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
-        let (source, target) = (old.source.max(floor.source), old.target.max(floor.target));
+        let source = old.source.max(floor.source);
+        let target = old.target.max(floor.target);
         all.insert(share, WatermarkFloor { source, target, slot: old.slot.max(floor.slot), ..floor });
     }
 

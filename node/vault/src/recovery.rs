@@ -13,7 +13,8 @@ use crate::vault::Vault;
 /// Reopens and verifies the slashing protection database after a failed write. Then re-enables the key shares
 /// that were disabled because of the failure.
 pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), HistoryError> {
-    let (has_failed, stopped) = (history.failure().is_some(), keys.disabled_shares().len());
+    let has_failed = history.failure().is_some();
+    let stopped = keys.disabled_shares().len();
     if has_failed || stopped > 0 {
         history.recover()?;
         keys.reenable_shares();

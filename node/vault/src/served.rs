@@ -78,7 +78,8 @@ impl SignerVault {
             tables.store_or_check_genesis(chain.beacon.genesis.genesis_validators_root)?;
             tables.store_or_check_clock(ChainClock::from_rules(&chain))
         })?;
-        let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
+        let history = Arc::clone(&self.history);
+        let keys = Arc::clone(&self.keys);
         Ok(Session {
             vault: Vault {
                 history,
@@ -153,7 +154,8 @@ impl Session {
         let network = &self.chain_rules().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
-        let (mut taken, mut capacity) = (Vec::new(), loads.capacity);
+        let mut taken = Vec::new();
+        let mut capacity = loads.capacity;
         for (share, claimed) in shares {
             let claimed = if loads.shares.contains(&share.share) { Watermarks::default() } else { claimed };
             let row = self.vault.watermarks_row(&share.share)?;
@@ -191,7 +193,8 @@ impl Session {
     /// does not check that the owner requested a voluntary exit, because only the node reads the SSV
     /// contract.
     pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<ShareSignature, SignRefusal>> {
-        let (mut attestations, mut blocks) = (Vec::new(), Vec::new());
+        let mut attestations = Vec::new();
+        let mut blocks = Vec::new();
         for &Request { signer, ref message } in requests {
             match message {
                 Message::Attestation(data) => attestations.push(AttestationRequest { signer, data: *data }),

@@ -139,7 +139,8 @@ impl Vault {
             if data.target.epoch != self.chain.network.epoch_of(data.slot) {
                 return Err(SignRefusal::TargetNotOfSlot { target: data.target.epoch, slot: data.slot });
             }
-            let (source, target) = (data.source.epoch, data.target.epoch);
+            let source = data.source.epoch;
+            let target = data.target.epoch;
             self.keys.floors.check_min_source(&request.signer.share, source)?;
             let root = roots.root_for(&Message::Attestation(*data));
             let message = AttestationRecord { source, target, root };

@@ -77,7 +77,8 @@ impl BeaconVoteCheck {
         if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
         }
-        let (beacon, own) = (&vote.beacon, &self.own.beacon);
+        let beacon = &vote.beacon;
+        let own = &self.own.beacon;
         if beacon.source.epoch >= beacon.target.epoch {
             return refuse_value(
                 RefusalCode::AttestationSourceNotLessThanTarget,

@@ -212,7 +212,8 @@ fn build_aggregate_and_proof<P: Preset>(
     let bytes =
         data.aggregated_attestations.get(position).ok_or(RefusalCode::AggCommAggCommIdxCntMismatch)?;
     let fork: BeaconFork = data.version.fork().ok_or(RefusalCode::UnknownBlockVersion)?;
-    let (aggregator_index, selection_proof) = (aggregator.validator_index, aggregator.selection_proof);
+    let aggregator_index = aggregator.validator_index;
+    let selection_proof = aggregator.selection_proof;
     if fork.has_electra_attestations() {
         let aggregate =
             AttestationElectra::<P>::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;

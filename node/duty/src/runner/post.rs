@@ -54,7 +54,8 @@ impl Runner {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
         self.post_expected = ExpectedSignatures::new(tasks, &self.setup.domains);
         let roles = decision.items.iter().map(|(_, role)| *role);
-        let (post, payload) = (&self.post_expected, self.own_payload.as_ref());
+        let post = &self.post_expected;
+        let payload = self.own_payload.as_ref();
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
             if let Some(state) = self.pending.get_mut(&(task.validator, role)) {
                 state.expect_submission(id);
@@ -147,7 +148,8 @@ impl Runner {
     /// signature is in `verified`, unless it was already submitted. Aggregates go before sync contributions.
     fn submit_recombined(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
-        let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
+        let mut aggregates = Vec::new();
+        let mut contributions = Vec::new();
         for &(id, signature) in verified {
             let mut expected = self.post_expected.iter().zip(&decision.items);
             let found = expected.find_map(|((task, at), (_, role))| (at == id).then_some((task, *role)));

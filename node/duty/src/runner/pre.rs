@@ -161,7 +161,8 @@ impl Runner {
         self.fetching = true;
         self.fetch_started = true;
         self.pending_fetches = self.pending_fetches.saturating_add(1);
-        let (mut committees, mut subcommittees) = (BTreeSet::new(), BTreeSet::new());
+        let mut committees = BTreeSet::new();
+        let mut subcommittees = BTreeSet::new();
         for aggregator in &selected {
             match *aggregator {
                 SelectedAggregator::Aggregator { committee, .. } => committees.insert(committee),

@@ -53,7 +53,8 @@ fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefus
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
         return refuse_value(RefusalCode::UnmarshalSsz, "not a block with a payload root");
     };
-    let (block, duty) = (&proposal.block, &data.duty);
+    let block = &proposal.block;
+    let duty = &data.duty;
     if block.body.check_lengths().is_err() {
         return refuse_value(RefusalCode::QbftValueInvalid, "a list in the block is too long");
     }

@@ -82,7 +82,8 @@ fn encode_aggregate<P: Preset>(
         return None;
     };
     let (_, aggregate) = aggregates.iter().find(|(index, _)| *index == committee)?;
-    let (aggregator_index, selection_proof) = (validator, proof);
+    let aggregator_index = validator;
+    let selection_proof = proof;
     let data = match aggregate {
         Aggregate::Phase0(aggregate) => {
             let aggregate = aggregate.clone();
@@ -131,7 +132,8 @@ fn encode_aggregator_committee_value<P: Preset>(
         contributors: List::empty(),
         sync_committee_contributions: List::empty(),
     };
-    let (mut committees, mut subcommittees) = (BTreeSet::new(), BTreeSet::new());
+    let mut committees = BTreeSet::new();
+    let mut subcommittees = BTreeSet::new();
     for selected in selected {
         match *selected {
             SelectedAggregator::Aggregator { validator, committee, proof } => {

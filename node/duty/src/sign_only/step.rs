@@ -245,7 +245,8 @@ impl SignOnlyRunner {
     /// Ends the duty and emits its outcome. Does nothing if the duty has already ended.
     fn end_duty(&mut self, end: DutyEnd, out: &mut Vec<Effect>) {
         if !std::mem::replace(&mut self.ended, true) {
-            let (validator, role) = (self.duty.validator_index, self.duty.role);
+            let validator = self.duty.validator_index;
+            let role = self.duty.role;
             out.push(Effect::Ended(Outcome { validator, role, end }));
         }
     }

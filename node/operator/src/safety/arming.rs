@@ -212,7 +212,8 @@ impl ShareLoader {
     /// Returns the initial slashing protection watermarks for a key share that is enabled for signing at slot
     /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
     fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> WatermarkFloor {
-        let (rules, justified) = (self.clock.rules(), self.justified.get());
+        let rules = self.clock.rules();
+        let justified = self.justified.get();
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
             (Arming::Resume, _) => return self.worst_case_watermarks(now, justified),

@@ -162,7 +162,8 @@ impl MaxSignableSlots {
         // Never estimate the current slot as earlier than the head block's slot, even if the beacon nodes'
         // clocks are slow.
         let chain = slot_at(now.saturating_sub(ahead)).max(evidence.newest_block.unwrap_or_default());
-        let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
+        let own = slot_at(now);
+        let end_of_epoch = rules.network.last_slot(rules.network.epoch_of(chain));
         Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
     }
 
@@ -202,7 +203,8 @@ pub(crate) fn current_slot(
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = clock_corrected_slot(rules, now, evidence);
-    let (ours, latest) = (slot_at(now), dated.max(head).max(given));
+    let ours = slot_at(now);
+    let latest = dated.max(head).max(given);
     // Fail if only some beacon nodes report a head block from the future. Either they are faulty, or our
     // clock and the other beacon nodes are behind. We cannot tell which, and a wrong guess would store a
     // wrong slashing protection watermark.

@@ -50,7 +50,8 @@ impl ClockState {
     #[must_use]
     pub fn with_measurements(self, nodes: &[ClockOffset]) -> Self {
         let Some(offset) = median(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
-        let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), to_micros(ALARM_OFFSET));
+        let ahead = offset.ahead_micros.unsigned_abs();
+        let alarm = to_micros(ALARM_OFFSET);
         let certain = ahead.saturating_sub(offset.error_micros);
         Self {
             ahead_millis: Some(offset.ahead_micros / 1_000),
@@ -123,7 +124,8 @@ impl ClockState {
 fn median(nodes: &[ClockOffset]) -> Option<ClockOffset> {
     let mut sorted = nodes.to_vec();
     sorted.sort_by_key(|offset| offset.ahead_micros);
-    let (low, high) = (sorted.len().checked_sub(1)? / 2, sorted.len() / 2);
+    let low = sorted.len().checked_sub(1)? / 2;
+    let high = sorted.len() / 2;
     let middle = [sorted.get(low)?, sorted.get(high)?];
     middle.into_iter().min_by_key(|offset| offset.ahead_micros.unsigned_abs()).copied()
 }

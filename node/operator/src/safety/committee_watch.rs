@@ -96,7 +96,8 @@ fn count_validators(
     HealthInputs { rules, directory, statuses, .. }: HealthInputs<'_>,
     now: Slot,
 ) -> HashMap<CommitteeId, ValidatorCounts> {
-    let (epoch, known) = (rules.epoch_of(now), statuses.snapshot());
+    let epoch = rules.epoch_of(now);
+    let known = statuses.snapshot();
     let mut counts = HashMap::<_, ValidatorCounts>::new();
     for own in directory.own_validators().filter(|own| !own.liquidated) {
         let committee = counts.entry(own.committee).or_default();

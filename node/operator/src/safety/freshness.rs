@@ -163,7 +163,8 @@ impl RegistryFreshness {
     /// Returns the start (Unix seconds) of the last slot that we may sign for, given that the registry has
     /// read, but not yet applied, an execution block with the timestamp `time`.
     fn fresh_until_secs(&self, time: u64) -> u64 {
-        let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
+        let network = &self.clock.rules().network;
+        let limit = self.limit.as_secs();
         let settled = self.slot_at(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
         // A registry age limit above one epoch extends the deadline by the excess. With that setting, the

@@ -207,7 +207,8 @@ impl HandoverTracker {
             (Arc::clone(&status.moves), moved, self.latest_synced_block(&status))
         };
         let Some(newest) = newest else { return false };
-        let (network, registered) = (&self.clock.rules().network, self.slot_at(moved.registered_time));
+        let network = &self.clock.rules().network;
+        let registered = self.slot_at(moved.registered_time);
         let begins = network.epoch_of(registered).saturating_add(2);
         let mut table = self.table.lock();
         table.drop_stale_handovers(&moves);

@@ -68,7 +68,8 @@ pub(crate) async fn monitor_cpu_lag(
     journal: JournalWriter,
     slot_millis: u64,
 ) {
-    let (pause, longest) = (slot_millis / SAMPLES_PER_SLOT, slot_millis / SAMPLE_CAP_DIVISOR);
+    let pause = slot_millis / SAMPLES_PER_SLOT;
+    let longest = slot_millis / SAMPLE_CAP_DIVISOR;
     let mut samples = VecDeque::with_capacity(SAMPLES);
     loop {
         let start = Instant::now();

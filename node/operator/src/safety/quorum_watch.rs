@@ -167,7 +167,8 @@ impl QuorumMonitor {
     pub(crate) fn record_no_peers(&self, directory: &RegistrySnapshot, now: Slot) {
         for Committee { id, members, .. } in directory.own_committees().map(|one| &**one) {
             self.update_activity(*id, |activity| {
-                let (evidence, own) = (&mut activity.evidence, directory.operator);
+                let evidence = &mut activity.evidence;
+                let own = directory.operator;
                 let health = evidence.judge(members, own, activity.duties.offline_cutoff_slot(now), now);
                 if health.state != State::NoQuorum || !evidence.saw_quorum_end(members, own) {
                     evidence.deaf_at = Some(now);
@@ -236,7 +237,8 @@ impl QuorumMonitor {
 
     /// Records the senders of a validated message as online in `slot`.
     pub(crate) fn record_message(&self, candidate: &Candidate, slot: Slot) {
-        let (committee, operators) = (candidate.committee, &candidate.message.operator_ids);
+        let committee = candidate.committee;
+        let operators = &candidate.message.operator_ids;
         let role = candidate.message.ssv_message.msg_id.role();
         self.record_senders(role, committee, operators, slot);
         if let Content::PartialSignatures(bundle) = &candidate.content
@@ -343,7 +345,8 @@ impl QuorumMonitor {
                 return false;
             };
             activity.update_participation(members, now);
-            let (evidence, due) = (&mut activity.evidence, activity.duties.offline_cutoff_slot(now));
+            let evidence = &mut activity.evidence;
+            let due = activity.duties.offline_cutoff_slot(now);
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
                 // The committee failed to reach consensus because too few operators were online. Forget those

@@ -133,7 +133,8 @@ impl OutcomeTracker {
                 && count_as_u64(failures.iter()).saturating_mul(FAILURE_RATE_DIVISOR) >= judged;
             (is_recent && are_many).then(|| most_common_reason(failures)).flatten()
         };
-        let (here, elsewhere) = (failures(true), failures(false));
+        let here = failures(true);
+        let elsewhere = failures(false);
         let missing: BTreeSet<_> =
             elsewhere.iter().flat_map(|(_, failure)| &failure.missing).copied().collect();
         DutyOutcomes {

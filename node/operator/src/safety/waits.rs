@@ -51,7 +51,8 @@ impl CallTimer {
     /// Returns the age of the oldest running call, excluding the time spent in calls that the timer `inner`
     /// measures (such as etcd requests within a database write).
     pub(crate) fn oldest_call_age_excluding(&self, inner: &Self) -> Duration {
-        let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
+        let since = self.0.lock().running.values().next().copied();
+        let now = Instant::now();
         since.map(|since| duration_excluding((since, now), &inner.call_intervals(now))).unwrap_or_default()
     }
 
@@ -77,7 +78,8 @@ impl CallTimer {
     /// Returns the longest duration among the calls that are running or ended within the last `within`, if
     /// there are any.
     pub(crate) fn longest_call(&self, within: Duration) -> Option<Duration> {
-        let (calls, now) = (self.0.lock(), Instant::now());
+        let calls = self.0.lock();
+        let now = Instant::now();
         let ended = calls.ended.iter().take_while(|(_, at)| now.saturating_duration_since(*at) <= within);
         let running = calls.running.values().next().map(|since| now.saturating_duration_since(*since));
         ended.map(|(since, at)| at.saturating_duration_since(*since)).chain(running).max()

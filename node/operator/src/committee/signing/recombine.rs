@@ -79,7 +79,8 @@ impl EffectExecutor {
                 });
                 continue;
             }
-            let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
+            let context = Arc::clone(&self.context);
+            let mailbox = self.mailbox.clone();
             let reservation = reservation.clone();
             tokio::spawn(async move {
                 let answer = context.batches.recombining.request(id.slot, (id.slot, job), reservation).await;

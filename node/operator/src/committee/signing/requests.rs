@@ -56,7 +56,8 @@ impl EffectExecutor {
     pub(crate) fn request_partials(&self, run: &mut DutyRun, request: ShareSignRequest) {
         run.is_signing |= request.stage == Stage::Post;
         let DutyRun { id, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
-        let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
+        let signers = Arc::clone(&run.duty.signers);
+        let mailbox = self.mailbox.clone();
         let is_sign_only = run.duty.runner.is_sign_only();
         self.spawn_input_task(id, |context| async move {
             let stage = request.stage;

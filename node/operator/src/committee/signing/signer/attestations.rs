@@ -48,8 +48,9 @@ impl DutySigner {
     /// Makes the partial signatures of decided committee duties, and returns them in the order of `jobs`. All
     /// attestations are checked and recorded in one transaction of the slashing protection database.
     pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<SigningResult>> {
-        let (vault, highest_slot, _wait) =
-            (Arc::clone(&self.vault), self.max_signable_slots().attestations, self.waits.start_call());
+        let vault = Arc::clone(&self.vault);
+        let highest_slot = self.max_signable_slots().attestations;
+        let _wait = self.waits.start_call();
         let apply_guards = |(signers, request): AttestationJob| {
             let (request, withheld) = self.apply_safety_checks(request, &signers);
             ((signers, request), withheld)
@@ -115,7 +116,8 @@ fn sign_with_vault(
     highest_slot: Slot,
     jobs: &[AttestationJob],
 ) -> Vec<(usize, SigningResult)> {
-    let (mut attesters, mut requests) = (Vec::new(), Vec::new());
+    let mut attesters = Vec::new();
+    let mut requests = Vec::new();
     let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::SignerId>)> = BTreeMap::new();
     for (job, (signers, request)) in jobs.iter().enumerate() {
         for task in &request.tasks {
@@ -152,7 +154,9 @@ fn sign_attestations(
     attesters: Vec<JobValidator>,
     requests: &[AttestationRequest],
 ) -> Vec<(usize, SigningResult)> {
-    let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
+    let mut permitted = Vec::new();
+    let mut permits = Vec::new();
+    let mut signed = Vec::new();
     let answers = vault.permit_attestations(highest_slot, requests);
     log_refusals("attestations", &answers);
     for (validator, permit) in attesters.into_iter().zip(answers) {

@@ -56,8 +56,9 @@ impl DutySigner {
         slot: Slot,
         max_slots_ahead: Option<u64>,
     ) -> Vec<ConsensusStart> {
-        let (vault, reach, _wait) =
-            (Arc::clone(&self.vault), self.latest_plausible_slot(), self.waits.start_call());
+        let vault = Arc::clone(&self.vault);
+        let reach = self.latest_plausible_slot();
+        let _wait = self.waits.start_call();
         let write = move || match max_slots_ahead {
             Some(max_slots_ahead) => {
                 vault.record_send_slot_and_consensus(slot, max_slots_ahead, &keys, reach)
@@ -78,7 +79,8 @@ impl DutySigner {
     /// ([`Vault::persist_send_slot`]). Returns `false` if the write failed. The database then refuses all
     /// writes until it recovers, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn persist_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
-        let (vault, _wait) = (Arc::clone(&self.vault), self.waits.start_call());
+        let vault = Arc::clone(&self.vault);
+        let _wait = self.waits.start_call();
         let written =
             tokio::task::spawn_blocking(move || vault.record_send_slot(slot, max_slots_ahead)).await;
         if let Ok(Err(error)) = &written {

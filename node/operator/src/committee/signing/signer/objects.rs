@@ -81,8 +81,10 @@ fn sign_with_vault(
             *position = answer;
         }
     };
-    let (mut positions, mut objects) = (Vec::new(), Vec::new());
-    let (mut block_positions, mut blocks) = (Vec::new(), Vec::new());
+    let mut positions = Vec::new();
+    let mut objects = Vec::new();
+    let mut block_positions = Vec::new();
+    let mut blocks = Vec::new();
     let tasks = requests.iter().enumerate().flat_map(|(job, (signers, request))| {
         let tasks = request.tasks.iter().enumerate();
         tasks.map(move |(position, task)| ((job, position), signers, request.slot, task))
@@ -99,7 +101,8 @@ fn sign_with_vault(
             objects.push(NonSlashableRequest { signer, slot, object });
         }
     }
-    let (objects, blocks) = (vault.sign_non_slashable(&objects), sign_blocks(vault, highest_slot, &blocks));
+    let objects = vault.sign_non_slashable(&objects);
+    let blocks = sign_blocks(vault, highest_slot, &blocks);
     log_refusals("objects", &objects);
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
