@@ -147,7 +147,7 @@ fn released_rewards_and_duties_keep_their_values() {
 
 #[test]
 fn the_later_releases_backups_lack_nothing() {
-    for commit in ["0ad72088", "5cfcd341"] {
+    for commit in ["0ad72088", "5cfcd341", "9da2ae96"] {
         let place = unpacked(commit);
         fs::remove_dir_all(place.path(DATA)).unwrap();
         assert_eq!(place.json(&["restore", "released/backup.tar", "--config", CONFIG])["missing"], json!([]));
