@@ -223,12 +223,13 @@ pub struct ConsensusSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SafetySection {
-    /// After a start, sign nothing slashable until the validator was silent for two epochs or its committee
-    /// is seen active.
+    /// After every start too, sign nothing slashable until a validator was silent for two epochs or its
+    /// committee is seen active. New validators are always checked.
     pub doppelganger: bool,
     /// Exit with code 3 on detecting a duplicate instance of this operator.
     pub second_copy: bool,
-    /// When a validator is slashed, sign no attestation or block for its owner until `capstan release-brake`.
+    /// After a slashing, stop the owner's validators until `capstan release-brake`. Otherwise they pause for
+    /// two epochs, and the silent ones resume by themselves.
     pub slashing_brake: bool,
     /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,

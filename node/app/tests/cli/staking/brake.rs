@@ -144,7 +144,9 @@ fn by_default_a_slashing_pauses_its_owner_and_only_a_live_validator_stays_held_t
     let chain = Chain::start(&[]);
     let beacon = background(BeaconChain::start(Config::new(31337, 1)));
     let mut node = Node::new();
-    (0..3).for_each(|n| beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER));
+    for n in 0..3 {
+        beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER);
+    }
     register(&chain, &node);
     beacon.change(key(1), |one| one.live = 0..u64::MAX);
     node.place.write("network.toml", &network_file(31337, 1), 0o600);
@@ -163,8 +165,9 @@ fn by_default_a_slashing_pauses_its_owner_and_only_a_live_validator_stays_held_t
     node.until("/v1/events?after=oldest&type=brake.released", |page| page["events"][0].is_object());
     node.process = None;
     node.start(&chain.url, "");
-    let pages =
-        |status: &Value| status["causes"].as_array().unwrap().iter().any(|it| it["code"] == "second_signer");
+    let pages = |status: &Value| {
+        status["causes"].as_array().into_iter().flatten().any(|it| it["code"] == "second_signer")
+    };
     let held = node.until("/v1/status", pages);
     assert_eq!(held["safety"]["brake"]["stopped"], json!([]));
     assert_eq!(held["safety"]["doppelganger"], json!({ "under_observation": 1, "alive": 1 }));
