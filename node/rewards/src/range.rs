@@ -126,7 +126,8 @@ impl Books {
                 let reasons = summary.reasons.into_iter();
                 row.unknown_parts = reasons.filter(|one| all.total.parts.get(one.part).unknown > 0).collect();
                 row.is_finalized = is_finalized;
-                row.is_final = is_finalized && all.total.state() == State::Known;
+                row.is_final =
+                    is_finalized && all.total.state() == State::Known && !all.total.lacks_missed_payloads();
                 row.sums = Some(all.total.clone());
             }
             Err(error) if error.kind() == ErrorKind::NotFound => {

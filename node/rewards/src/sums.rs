@@ -451,6 +451,11 @@ impl Sums {
         self.received_wei.filter(|wei| wei.0 > 0 || self.parts.payments.unknown == 0)
     }
 
+    /// Whether a block was missed whose payload has no estimate.
+    pub(crate) fn lacks_missed_payloads(&self) -> bool {
+        self.gwei.as_ref().is_some_and(|gwei| gwei.missed_payloads().unknown > 0)
+    }
+
     /// The worst state of any part of any validator.
     #[must_use]
     pub fn state(&self) -> State {

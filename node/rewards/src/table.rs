@@ -118,6 +118,7 @@ fn flaws(sums: &Sums) -> impl Iterator<Item = &'static str> {
     let flaws = [
         (sums.unknown > 0).then_some(INCOMPLETE),
         (sums.parts.payments.unknown > 0).then_some("some payments are unknown"),
+        sums.lacks_missed_payloads().then_some("the payloads of some missed blocks are unknown"),
         is_unchecked.then_some("unchecked against balances"),
     ];
     flaws.into_iter().flatten()

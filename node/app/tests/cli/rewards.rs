@@ -118,7 +118,7 @@ fn a_spreadsheet_gets_numbers_named_unknowns_and_no_formula() {
     let (_runtime, url) = start(sums());
     let (_, text) = run(&url, "--epochs 2 --csv");
     let rows: Vec<_> = text.lines().map(|row| row.splitn(3, ',').last().unwrap()).collect();
-    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0.000000070,1,0,\"final\",0.000000000000000000,0,0,0,1,\"checked\"";
+    let known = "-0.000000003,0.000000010,0.000000013,-0.000000003,0.000000000,0.000000000,0.000000070,1,0,\"final, but the payloads of some missed blocks are unknown\",0.000000000000000000,0,0,0,1,\"the payloads of some missed blocks are unknown\"";
     let unknown =
         format!("{}\"'=cmd|\"\"a\"\",=1  [2J\",{}1,unknown", "unknown,".repeat(9), "unknown,".repeat(4));
     assert_eq!(rows[1..], [&unknown, known]);
