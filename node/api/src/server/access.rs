@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 
@@ -46,7 +46,7 @@ impl Access {
         let headers = request.headers();
         let path = request.uri().path();
         let is_own_host = self.hosts.admit(headers);
-        let is_guarded = self.is_guarded(headers);
+        let is_guarded = self.is_guarded(&request);
         let lacks_token = self.token.get().is_some_and(|token| !token.admits(headers));
         let is_admitted = is_own_host && !(is_guarded && lacks_token);
         let has_token = headers.contains_key(header::AUTHORIZATION);
@@ -72,10 +72,10 @@ impl Access {
         if hides_reasons { probes::without_reasons(answer) } else { answer }
     }
 
-    fn is_guarded(&self, headers: &HeaderMap) -> bool {
+    fn is_guarded(&self, request: &Request) -> bool {
         match self.token_for {
             TokenFor::Everybody => true,
-            TokenFor::Proxied => hosts::is_proxied(headers),
+            TokenFor::Proxied => hosts::is_proxied(request.headers(), request.version()),
             TokenFor::Nobody => false,
         }
     }

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use axum::http::uri::Authority;
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, Version, header};
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
@@ -51,12 +51,16 @@ impl OwnHosts {
     }
 }
 
-/// Whether a request shows that a proxy passed it on: by the proxy's headers, or by a host beyond loopback.
-pub(super) fn is_proxied(headers: &HeaderMap) -> bool {
+/// Whether a request shows that a proxy passed it on: by the proxy's headers, by a host beyond loopback, or
+/// by HTTP/1.0 with a `Connection` header, which is all that a bare `proxy_pass` of nginx shows.
+pub(super) fn is_proxied(headers: &HeaderMap, version: Version) -> bool {
+    let is_of_proxy =
+        |name: &str| ["forwarded", "via", "x-real-ip"].contains(&name) || name.starts_with("x-forwarded-");
     let is_loopback = |name: &str| {
         name == "localhost" || name.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
     };
-    ["forwarded", "x-forwarded-for", "x-real-ip"].into_iter().any(|name| headers.contains_key(name))
+    (version == Version::HTTP_10 && headers.contains_key(header::CONNECTION))
+        || headers.keys().any(|name| is_of_proxy(name.as_str()))
         || host(headers).is_some_and(|name| !is_loopback(&name))
 }
 

@@ -308,6 +308,9 @@ impl fmt::Display for Saved<'_> {
         let comments = comments_left_out.iter().map(|path| format!("the comments in {}", path.display()));
         let variables = variables_left_out.iter().map(|name| format!("the variable {name}"));
         let mut all = files.chain(secrets).chain(comments).chain(variables);
-        all.try_for_each(|what| write!(f, "\nnot included: {what}"))
+        all.try_for_each(|what| write!(f, "\nnot included: {what}"))?;
+        f.write_str(
+            "\nit names your clients' hosts, and has what the node publishes: its address and graffiti",
+        )
     }
 }

@@ -59,7 +59,7 @@ fn answering(place: &Place) -> Node<'_> {
 fn curl(place: &Place, code: u16, line: &str) -> String {
     let way = format!("--noproxy * --cacert api.pem --resolve node.test:26000:{}", place.address);
     let answer = tool(place, &format!("curl -q -sSi {way} {line}"));
-    assert!(answer.starts_with(&format!("HTTP/1.1 {code}")), "{line}: {answer}");
+    assert!(answer.split(' ').nth(1) == Some(&code.to_string()), "{line}: {answer}");
     answer
 }
 
@@ -150,7 +150,13 @@ fn on_loopback_a_proxy_needs_the_token_and_a_foreign_name_gets_only_the_probes()
     for port in [26000, 26001] {
         let url = format!("http://{}:{port}", place.address);
         curl(&place, 200, &format!("{url}/metrics"));
-        for proxied in ["-H Host:proxy.example", "-H X-Forwarded-For:192.0.2.1"] {
+        for proxied in [
+            "-H Host:proxy.example",
+            "-H X-Forwarded-For:192.0.2.1",
+            "-H X-Forwarded-Proto:https",
+            "-H Via:proxy",
+            "--http1.0 -H Connection:close",
+        ] {
             curl(&place, 401, &format!("{proxied} {url}/metrics"));
             curl(&place, 200, &format!("{proxied} --oauth2-bearer {TOKEN} {url}/metrics"));
         }
