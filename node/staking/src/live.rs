@@ -80,7 +80,7 @@ impl Registry {
     async fn check_silence(&self, history: &History, keys: &[PublicKeyBytes], remedy: &str) -> Result<()> {
         let beacon = self.usable_beacon()?;
         // A stalled beacon node misses newly activated validators, and sees none live.
-        self.await_requests(beacon).await?;
+        self.await_same_head(beacon, "--allow-live").await?;
         let lately = self.checked_liveness(beacon, keys).await?;
         if let Some(why) = lately.as_ref().and_then(|lately| describe_live(&lately.live)) {
             return Err(Error::Live(format!(
@@ -106,7 +106,7 @@ impl Registry {
     async fn check_exits(&self, keys: &[PublicKeyBytes]) -> Result<()> {
         let beacon = self.usable_beacon()?;
         // A validator unknown to the beacon node counts as unstaked.
-        self.await_requests(beacon).await?;
+        self.await_same_head(beacon, "--allow-live").await?;
         let staked = still_staked(beacon, keys).await?;
         staked.first().map_or(Ok(()), |first| {
             Err(Error::Live(format!(

@@ -37,6 +37,8 @@ use crate::{
 /// offline meanwhile.
 const ATTEMPTS: u32 = 3;
 const EXECUTE: &str = "execute the calls, then run the same command again";
+/// Later, a beacon node may have pruned the epoch that shows how the old operators ended.
+const AFTER_REMOVAL: &str = "execute the calls, then run the same command again at once";
 /// Epochs that validators are offline after a removal, including the new operators' wait.
 const EPOCHS_OFF_DUTY: u64 = 4;
 
@@ -98,12 +100,12 @@ impl Moved {
         let is_unknown = self.cost.as_ref().is_some_and(|cost| cost.proposals_known_until.is_none());
         match self.cost.as_ref().and_then(|cost| cost.proposals.last()).map(|last| last.slot) {
             Some(slot) => self.unfinished(format!(
-                "execute the calls after the proposal of slot {slot}, then run the same command again"
+                "execute the calls after the proposal of slot {slot}, then run the same command again at once"
             )),
             None if is_unknown => self.unfinished(format!(
-                "the proposers are not known, so a block may be lost: look again with --calldata, or accept that and {EXECUTE}"
+                "the proposers are not known, so a block may be lost: look again with --calldata, or accept that and {AFTER_REMOVAL}"
             )),
-            None => self.unfinished(EXECUTE),
+            None => self.unfinished(AFTER_REMOVAL),
         }
     }
 }

@@ -106,7 +106,7 @@ impl Staking {
         // A deposit only lengthens the runway, so it is made whatever is unknown.
         let outlook = registry.outlook(&history, &ids).await?;
         let funds = outlook.funds;
-        let stake_problem = days.and_then(|_| beacon_failure(&outlook));
+        let stake_problem = days.and_then(|days| stake_problem(&outlook, registry.blocks_in(days)));
         let validators = cluster.cluster.validator_count;
         let mut is_due = true;
         if let Some(days) = days {
@@ -157,6 +157,8 @@ impl Staking {
     }
 }
 
-fn beacon_failure(outlook: &Outlook) -> Option<String> {
-    outlook.unknown.as_ref().filter(|why| matches!(why, Error::Beacon(_))).map(ToString::to_string)
+fn stake_problem(outlook: &Outlook, blocks: u64) -> Option<String> {
+    let why = outlook.unknown.as_ref()?;
+    (outlook.may_end_within(blocks) || matches!(why, Error::Beacon(_)))
+        .then(|| format!("{why}; give --beacon-url or --effective-balance"))
 }

@@ -109,7 +109,7 @@ impl Registry {
         let burn_rate = rate.saturating_add(burn_rate(fee, added_ether));
         let collateral = self.collateral(Books::Current, burn_rate, count.saturating_add(added)).await?;
         let funds = Funds { asset, balance, burn_rate, collateral, is_liquidated: false };
-        Ok(Quote { outlook: Outlook { funds, unknown }, obstacle })
+        Ok(Quote { outlook: Outlook::new(funds, unknown), obstacle })
     }
 
     /// Returns why any operator would reject its `added` validators of this owner, with the contract's error

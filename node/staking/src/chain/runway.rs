@@ -23,9 +23,17 @@ pub struct Outlook {
     pub funds: Funds,
     /// Why the real effective balance may be larger: [`Error::NoBeacon`] or [`Error::Beacon`].
     pub unknown: Option<Error>,
+    /// New validators have no stake yet, and count as 32 ether. `validator ready` weighs their deposits.
+    pub awaits_deposits: bool,
 }
 
 impl Outlook {
+    /// Of validators that have their stake.
+    #[must_use]
+    pub const fn new(funds: Funds, unknown: Option<Error>) -> Self {
+        Self { funds, unknown, awaits_deposits: false }
+    }
+
     /// The funds, for figures that are only shown.
     ///
     /// # Errors
@@ -45,8 +53,18 @@ impl Outlook {
     }
 
     /// Whether the cluster's fees depend on a balance that is not known.
-    fn is_doubtful(&self) -> bool {
-        self.unknown.is_some() && self.funds.asset == Asset::Eth && !self.funds.burn_rate.is_zero()
+    #[must_use]
+    pub fn is_doubtful(&self) -> bool {
+        (self.unknown.is_some() || self.awaits_deposits)
+            && self.funds.asset == Asset::Eth
+            && !self.funds.burn_rate.is_zero()
+    }
+
+    /// Whether an unknown balance may end the runway within `blocks`. None can where the largest possible one
+    /// is paid for.
+    pub(crate) fn may_end_within(&self, blocks: u64) -> bool {
+        let needed = Funds { balance: U256::ZERO, ..self.funds }.deposit_for(blocks);
+        self.is_doubtful() && self.funds.balance < needed.saturating_mul(U256::from(MAX_ETHER / MIN_ETHER))
     }
 }
 
@@ -58,7 +76,8 @@ pub struct Runway {
     pub operators: Vec<OperatorId>,
     /// Whole days at today's fees; `None` if the cluster pays none.
     pub days: Option<u64>,
-    /// The validators' effective balance was not checked, so the runway may be shorter.
+    /// The validators' effective balance was not checked, or their deposits are still to come, so the runway
+    /// may be shorter.
     pub is_upper_bound: bool,
 }
 
@@ -113,10 +132,7 @@ impl Registry {
             let why = format!("{runway}, and needs {lacking} more to last {SHORT_RUNWAY_DAYS} days");
             return Err(ChainError::ShortRunway(why).into());
         }
-        // No balance needs to be known where the largest possible one is paid for.
-        let needed = Funds { balance: U256::ZERO, ..funds }.deposit_for(blocks);
-        let most_needed = needed.saturating_mul(U256::from(MAX_ETHER / MIN_ETHER));
-        let may_be_short = outlook.is_doubtful() && funds.balance < most_needed;
+        let may_be_short = outlook.may_end_within(blocks);
         outlook.unknown.filter(|_| may_be_short).map_or(Ok(()), Err)
     }
 }

@@ -75,15 +75,23 @@ impl Registry {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Waits until the beacon node, if there is one, has reached the execution client's head.
+    /// Waits until the beacon node, if there is one, has reached the execution client's head, for the check
+    /// of a runway.
     ///
     /// # Errors
-    /// The beacon node stays behind, so its data may be incomplete.
+    /// One of them stays behind the other, so its data may be incomplete.
     pub async fn await_beacon(&self) -> crate::Result<()> {
         match self.beacon() {
-            Some(beacon) => self.await_requests(beacon).await,
+            Some(beacon) => self.await_same_head(beacon, "--allow-short-runway").await,
             None => Ok(()),
         }
+    }
+
+    /// Fails unless the execution client and the beacon node know the same chain. A client that has stalled
+    /// need not say so. `flag` waives the check that asks.
+    pub(crate) async fn await_same_head(&self, beacon: &Beacon, flag: &'static str) -> crate::Result<()> {
+        self.must_keep_up(beacon, flag).await?;
+        self.await_requests(beacon).await
     }
 
     /// Waits until the beacon node has every deposit, and every request that has left the system contracts by

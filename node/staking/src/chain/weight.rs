@@ -196,6 +196,9 @@ impl Registry {
     ) -> Result<(u64, Option<Error>)> {
         let (keys, cluster) = (history.validators_of(ids), history.cluster(ids));
         let (weight, unknown) = self.weigh(&keys, each).await;
+        // Deposits are only a lower bound for validators that have been running.
+        let lacks_balances = self.beacon().is_none() && each.is_none() && !keys.is_empty();
+        let unknown = unknown.or(lacks_balances.then_some(Error::NoBeacon));
         if self.beacon().is_some() && unknown.is_none() {
             // Their deposits are still to come, and would shorten the cluster's runway.
             let presumed = weight.largest.max(beside);
@@ -208,7 +211,7 @@ impl Registry {
             }
             return Ok((weight.ether_assuming(presumed), None));
         }
-        if matches!(unknown, Some(Error::NoBeacon)) {
+        if matches!(unknown, Some(Error::NoBeacon)) && weight.assumed > 0 {
             let assumed = format!(
                 "the effective balance recorded in the contract for {}",
                 plural(weight.assumed, "registered validator")
@@ -254,7 +257,7 @@ impl Registry {
         let cluster = history.cluster(ids);
         let now = self.funds(history.owner, &cluster).await?;
         if now.asset != Asset::Eth {
-            return Ok(Outlook { funds: now, unknown: None });
+            return Ok(Outlook::new(now, None));
         }
         let (ether, unknown) = self.registered_ether(history, ids, self.sources.each, 0).await?;
         let later = self.at_stake(&cluster, now, ether).await?;
@@ -264,7 +267,7 @@ impl Registry {
                 listed(ids)
             ));
         }
-        Ok(Outlook { funds: later, unknown })
+        Ok(Outlook::new(later, unknown))
     }
 
     /// Quotes a new or existing cluster with more validators, once the oracles have reported. Logs its
@@ -300,7 +303,10 @@ impl Registry {
         let (each, beside) = if count == 0 { (each, 0) } else { (None, new.largest) };
         let (old, old_unknown) = self.registered_ether(history, ids, each, beside).await?;
         let unknown = new_unknown.or(old_unknown);
-        Ok(self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether), unknown).await?)
+        let mut quote =
+            self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether), unknown).await?;
+        quote.outlook.awaits_deposits = new.assumed > 0;
+        Ok(quote)
     }
 
     /// Lists `ways` and the other options for supplying validators' stake, except those already given or not

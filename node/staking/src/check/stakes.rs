@@ -46,7 +46,7 @@ impl StakeViews {
         let view = |stakes: Vec<Stake>| stakes.into_iter().map(|stake| (stake.public_key, stake)).collect();
         let own = if let Some(beacon) = registry.beacon() {
             // The queue of a node that is behind lacks the latest deposits.
-            match registry.await_requests(beacon).await {
+            match registry.await_same_head(beacon, "--waive").await {
                 Ok(()) => beacon.stakes(&keys(None)).await.map_err(|error| error.to_string()),
                 Err(error) => Err(error.to_string()),
             }

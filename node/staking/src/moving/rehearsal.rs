@@ -25,6 +25,9 @@ impl Mover<'_> {
     /// Returns the new owner's history, and the most gas that the registration takes.
     pub(super) async fn dry_run(&self, all: &[Item]) -> Result<(History, U256)> {
         let registry = self.registry;
+        if !self.how.register.trust_logs {
+            registry.must_keep_up(self.beacon, "--trust-logs").await?;
+        }
         // A Safe caller that never writes its file. Unlike calldata mode, it fails on every obstacle.
         let caller =
             Caller::open(registry, Signing::new(Wallet::Safe(PathBuf::new())), Some(self.owner)).await?;

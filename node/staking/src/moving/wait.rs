@@ -17,6 +17,9 @@ pub const HANDOVER_EPOCHS: u64 = 4;
 /// A healthy chain finalizes after two epochs.
 const FINALITY_EPOCHS: u64 = 4;
 
+/// A beacon node that cannot tell about the epoch before a removal for so many slots has pruned it.
+const PRUNED_SLOTS: u32 = 3;
+
 /// The latest removal of the validators.
 #[derive(Clone)]
 struct LastRemoval {
@@ -34,11 +37,13 @@ pub struct Wait<'a> {
     /// The validators' owners, now or at the start of this run.
     held: &'a Holders,
     is_leaving: bool,
-    /// This run made the removal, and so saw the validators attest until then.
+    /// This run made the whole removal, and so saw the validators attest until then.
     has_removed: bool,
     silence: Silence,
     /// The epoch in which blocks were last checked.
     asked_in: Option<Epoch>,
+    /// The slots in which only the end of the old operators was not known.
+    untold_slots: u32,
     /// Read once all are removed.
     release: Option<LastRemoval>,
 }
@@ -52,7 +57,7 @@ impl<'a> Wait<'a> {
         moved: &Moved,
         is_leaving: bool,
     ) -> Self {
-        let has_removed = moved.removed.is_some();
+        let has_removed = moved.removed.is_some() && held.values().map(Vec::len).sum::<usize>() == keys.len();
         Self {
             mover,
             keys,
@@ -61,6 +66,7 @@ impl<'a> Wait<'a> {
             has_removed,
             silence: Silence::default(),
             asked_in: None,
+            untold_slots: 0,
             release: None,
         }
     }
@@ -82,7 +88,7 @@ impl<'a> Wait<'a> {
                 return Ok(None);
             };
             // Waiting cannot help.
-            if self.silent_before().is_some() {
+            if self.silent_before().is_some() || self.untold_slots >= PRUNED_SLOTS {
                 return Ok(Some(why));
             }
             if slot >= last {
@@ -146,13 +152,20 @@ impl<'a> Wait<'a> {
                 plural(missing, "more block")
             )));
         }
-        if is_active && self.is_end_unknown(&release) {
-            return Ok(Some(format!("{UNKNOWN_END}; {SPLIT_RISK}. --trust-removal accepts that risk")));
-        }
-        if let Some(removals) = release.recent
+        if let Some(removals) = &release.recent
             && let Some(why) = self.sign_of_a_split(removals.epoch, epoch, is_active).await?
         {
             return Ok(Some(format!("{why}; {SPLIT_RISK}. --trust-removal accepts that risk")));
+        }
+        // After the other signs, since the flag that this names waives them too.
+        if let Some(removals) = release.recent.as_ref().filter(|_| is_active && self.is_end_unknown(&release))
+        {
+            self.untold_slots = self.untold_slots.saturating_add(1);
+            let before = removals.epoch.saturating_sub(1);
+            return Ok(Some(format!(
+                "{UNKNOWN_END}; {SPLIT_RISK}. Give a --beacon-url that has the rewards of epoch {before}, or ask the old operators \
+                 and pass --trust-removal"
+            )));
         }
         if self.is_leaving
             && !how.allow_unfinalized

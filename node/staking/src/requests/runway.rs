@@ -121,7 +121,7 @@ pub(super) async fn check(
         ))
         .into());
     }
-    let outlook = Outlook { funds: after, unknown: None };
+    let outlook = Outlook::new(after, None);
     Ok(Some(if after.burn_rate > before.burn_rate {
         registry.must_leave_runway(&ids, outlook, is_waived).await?
     } else {

@@ -116,7 +116,7 @@ async function topUp(pool) {
   };
   await claimRunway(60);
   for (const owner of pool.owners) {
-    for (const ids of owner.committees) await pool.execute(owner, [await pool.run(`cluster deposit --operators ${ids} --owner ${owner.address} --days 365 --safe-batch top-up-${owner.account}-${ids}.json`)]);
+    for (const ids of owner.committees) await pool.execute(owner, [await pool.run(`cluster deposit --operators ${ids} --owner ${owner.address} --days 365 --effective-balance 32 --safe-batch top-up-${owner.account}-${ids}.json`)]);
   }
   await claimRunway(365);
 }

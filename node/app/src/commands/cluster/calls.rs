@@ -9,6 +9,7 @@ use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
 use serde_json::json;
+use staking::chain::Asset;
 use staking::{Risk, Staking, TopUp};
 use types::OperatorId;
 
@@ -269,8 +270,10 @@ impl ClusterCall<'_> {
     async fn withdraw(self, args: &WithdrawArgs) -> anyhow::Result<Option<Checked>> {
         self.caller.must_be(self.owner)?;
         let is_waived = args.runway.allow_short_runway;
-        Risk::ShortRunway.rule_out(is_waived, self.registry.await_beacon()).await?;
-        let Outlook { funds, unknown } = self.registry.outlook(self.history, self.ids).await?;
+        // Otherwise the fees depend on no balance.
+        let is_weighed = self.funds.asset == Asset::Eth && self.cluster.cluster.validator_count > 0;
+        Risk::ShortRunway.rule_out(is_waived || !is_weighed, self.registry.await_beacon()).await?;
+        let Outlook { funds, unknown, .. } = self.registry.outlook(self.history, self.ids).await?;
         let Funds { asset, balance, .. } = funds;
         let needed = |days| Funds { balance: U256::ZERO, ..funds }.deposit_for(self.registry.blocks_in(days));
         let amount = match args.amount {
@@ -291,7 +294,8 @@ impl ClusterCall<'_> {
             return Ok(Some((action, None)));
         }
         let funds = Funds { balance: balance.saturating_sub(amount.units), ..funds };
-        let runway = self.registry.must_leave_runway(self.ids, Outlook { funds, unknown }, is_waived).await?;
+        let runway =
+            self.registry.must_leave_runway(self.ids, Outlook::new(funds, unknown), is_waived).await?;
         Ok(Some((action, Some(runway))))
     }
 
@@ -302,7 +306,7 @@ impl ClusterCall<'_> {
         let is_risky = funds.burn_rate > self.funds.burn_rate || funds.is_liquidatable();
         let mut runway = None;
         if is_risky && !funds.is_liquidated && !self.is_legacy() {
-            let after = Outlook { funds, unknown: None };
+            let after = Outlook::new(funds, None);
             runway =
                 Some(self.registry.must_leave_runway(self.ids, after, args.runway.allow_short_runway).await?);
         }

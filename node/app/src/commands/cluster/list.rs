@@ -49,6 +49,8 @@ struct ListedCluster {
     cost_per_year: Money,
     runway_blocks: Option<u64>,
     runway_days: Option<u64>,
+    /// The effective balance is not known, so the runway may be shorter.
+    is_upper_bound: bool,
 }
 
 impl fmt::Display for Clusters {
@@ -69,6 +71,9 @@ impl fmt::Display for Clusters {
                 _ if one.is_liquidatable_after_report => {
                     f.write_str("LIQUIDATABLE at the next oracle report")
                 }
+                Some(days) if one.is_upper_bound => {
+                    write!(f, "runway at most {} at {} a year", plural(days, "day"), one.cost_per_year)
+                }
                 Some(days) => write!(f, "runway {} at {} a year", plural(days, "day"), one.cost_per_year),
                 None => f.write_str("pays no fees"),
             }?;
@@ -86,7 +91,9 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
         for ids in history.clusters() {
             let cluster = history.cluster(&ids);
             let charged = registry.funds(owner, &cluster).await?;
-            let funds = registry.outlook(&history, &ids).await?.unless_failed()?;
+            let outlook = registry.outlook(&history, &ids).await?;
+            let is_upper_bound = outlook.is_doubtful();
+            let funds = outlook.unless_failed()?;
             let money = |units| funds.asset.money(units);
             clusters.push(ListedCluster {
                 owner,
@@ -103,6 +110,7 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
                 cost_per_year: registry.per_year(money(funds.burn_rate)),
                 runway_blocks: funds.runway_blocks(),
                 runway_days: registry.runway_days(&funds),
+                is_upper_bound,
             });
         }
     }
@@ -134,6 +142,7 @@ mod tests {
             cost_per_year: money,
             runway_blocks: Some(7_200),
             runway_days: Some(1),
+            is_upper_bound: false,
         };
         let text = Clusters { clusters: vec![one()] }.to_string();
         assert!(text.starts_with("1 cluster\n"), "{text}");

@@ -135,7 +135,7 @@ pub struct Prepared {
     pub network: String,
 }
 
-/// Loads the operators and the terms.
+/// Loads the operators and the terms. `ids` will hold shares, and `leaving` only hand theirs over.
 ///
 /// # Errors
 /// An input is unreadable or contradicts another.
@@ -143,8 +143,10 @@ pub async fn prepare(
     reach: &ReachArgs,
     terms: &TermsArgs,
     ids: &[OperatorId],
+    leaving: &[OperatorId],
     out: Output,
 ) -> anyhow::Result<Prepared> {
+    let everybody = [ids, leaving].concat();
     let rules = networks::by_name_or_file(&terms.network)?;
     rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
     files::can_write(&terms.out)?;
@@ -152,12 +154,19 @@ pub async fn prepare(
     if let Some(url) = &reach.execution_url {
         let registry = Registry::open(url, &chain.rules).await?.with_reporter(std::sync::Arc::new(out));
         let registry = reach.basis.apply_to(registry)?;
-        let history = History::read_for_shares(&registry, terms.owner, ids).await?;
+        let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;
         chain.next_nonce = Some(history.next_nonce());
         chain.registered = history.operators(&registry, ids).await?;
+        for id in leaving {
+            match history.operators(&registry, &[*id]).await {
+                // A main reason to reshare. Nothing is encrypted to it, so the file's key will do.
+                Err(staking::chain::ChainError::RemovedOperator { .. }) => {}
+                known => chain.registered.extend(known?),
+            }
+        }
     }
     let first = chain.terms(terms)?;
-    let operators = chain.operators(reach, ids)?;
+    let operators = chain.operators(reach, &everybody)?;
     Ok(Prepared { operators, first, network: chain.rules.name })
 }
 

@@ -172,7 +172,7 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
-    let Prepared { operators, first, network } = prepare(reach, terms, &ids, out).await?;
+    let Prepared { operators, first, network } = prepare(reach, terms, &ids, &[], out).await?;
     let committee = operators.committee(&ids)?;
     let messages = build_messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
     let Some(signature) = owner_signature(owned, reach, &first, &messages, out).await? else {
@@ -191,10 +191,8 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let (old, new) = (committee(&args.operators)?, committee(&args.new_operators)?);
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
-    let mut everybody = [old.as_slice(), &new].concat();
-    everybody.sort_unstable();
-    everybody.dedup();
-    let Prepared { operators, first, network } = prepare(reach, terms, &everybody, out).await?;
+    let leaving: Vec<_> = old.iter().copied().filter(|id| !new.contains(id)).collect();
+    let Prepared { operators, first, network } = prepare(reach, terms, &new, &leaving, out).await?;
     args.trust.check(reach)?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
     let messages =

@@ -165,12 +165,11 @@ fn by_default_a_slashing_pauses_its_owner_and_only_a_live_validator_stays_held_t
     node.until("/v1/events?after=oldest&type=brake.released", |page| page["events"][0].is_object());
     node.process = None;
     node.start(&chain.url, "");
-    let pages = |status: &Value| {
-        status["causes"].as_array().into_iter().flatten().any(|it| it["code"] == "second_signer")
-    };
-    let held = node.until("/v1/status", pages);
+    let held = node.until("/v1/status", |status| {
+        status["safety"]["doppelganger"] == json!({ "under_observation": 1, "alive": 1 })
+    });
     assert_eq!(held["safety"]["brake"]["stopped"], json!([]));
-    assert_eq!(held["safety"]["doppelganger"], json!({ "under_observation": 1, "alive": 1 }));
+    has(node.place.run(&["status", "--config", "capstan.toml"]).stdout, "1 held in case they sign elsewhere");
     has(node.get("/v1/validators").unwrap(), "its key may be in use elsewhere");
 
     beacon.change(key(1), |one| one.live = 0..0);

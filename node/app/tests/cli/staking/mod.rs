@@ -204,6 +204,9 @@ fn waivers(words: &str) -> String {
         }
         ["validator" | "operator", "remove"] | ["cluster", "liquidate"] => &["--allow-live"],
         ["cluster", "withdraw" | "update-balance"] => &["--allow-short-runway"],
+        ["cluster", "deposit"] if words.contains("--days") && !words.contains("--effective-balance") => {
+            &["--effective-balance 32"]
+        }
         _ => &[],
     };
     Vec::from_iter(flags.iter().copied().filter(|flag| !words.contains(flag))).join(" ")

@@ -118,6 +118,12 @@ impl World {
         self.chain.rpc.call("evm_setTime", &json!([time]));
     }
 
+    /// A block is made now: an execution client that stays behind is refused.
+    fn catch_up(&self) {
+        self.chain.rpc.call("evm_setTime", &json!([common::time::unix_seconds()]));
+        self.chain.rpc.call("anvil_mine", &json!([1]));
+    }
+
     /// What the blocks hold of an epoch, for validators 0 to 5.
     fn rewards(&self, epoch: u64, absent: &[usize]) {
         let one = |index| {
@@ -325,6 +331,7 @@ fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
     let world = world.with_a_fifth_absent();
     world.rewards(now - 4, &[]);
     world.rewards(now - 2, &[0, 2]);
+    world.catch_up();
     world.mine();
     world.waits(words, "participation is low");
     let register = world.with("register --keyshares new --days 30 --signer-key-file owner");

@@ -85,7 +85,7 @@ fn new_keys_are_registered_without_noise_once_a_beacon_node_has_shown_them_inact
     assert_eq!(waived["runways"], json!([{ "operators": FOUR, "days": 30, "is_upper_bound": true }]));
 
     let notes = world.chain.notes(&format!("{register} {} {BY_KEY}", world.node));
-    assert!(notes.contains("the runway will be 30 days"), "{notes}");
+    assert!(notes.contains("the runway will be at most 30 days"), "{notes}");
     assert!(!notes.contains("warning") && !notes.contains("assuming"), "{notes}");
 }
 
@@ -111,13 +111,13 @@ fn more_validators_do_not_use_up_the_runway() {
     let more = (1..=4).map(|n| committee.split(&secret(n), n, &mut rand::rng()).unwrap());
     Keyshares::new(more.collect(), 0).write(&world.chain.place.path("keys")).unwrap();
     let register = format!("{NEW} {}", world.node);
-    world.refuses(3, &register, &["will be 19 days", SHORT]);
-    world.refuses(3, &format!("{register} --days 29"), &["will be 29 days", SHORT]);
+    world.refuses(3, &register, &["will be at most 19 days", SHORT]);
+    world.refuses(3, &format!("{register} --days 29"), &["will be at most 29 days", SHORT]);
     let moving = format!("validator move --keyshares keys --allow-pending {}", world.node);
-    world.refuses(3, &moving, &["will be 19 days", SHORT]);
+    world.refuses(3, &moving, &["will be at most 19 days", SHORT]);
     assert_eq!(world.sends(&format!("{register} {SHORT}"))["runways"][0]["days"], 19);
     // A deposit that leaves the runway short still helps.
-    let paid = world.sends(&format!("cluster deposit {CLUSTER} --days 25"));
+    let paid = world.sends(&format!("cluster deposit {CLUSTER} --days 25 {}", world.node));
     assert_eq!((&paid["runway"]["days"], paid["block"].is_u64()), (&json!(25), true));
 }
 
@@ -201,4 +201,32 @@ fn an_operator_names_its_fee_and_sees_it_by_the_year() {
     chain.ok("operator fee declare --id 2 --fee 0 --signer-key-file operator");
     let execution = chain.ok("operator fee execute --id 2 --calldata");
     assert!(execution["action"].to_string().contains("0 ETH a year"), "{execution}");
+}
+
+#[test]
+fn an_execution_client_that_has_stalled_is_no_check() {
+    let world = World::registered();
+    world.chain.rpc.call("evm_setTime", &json!([common::time::unix_seconds() - 3_600]));
+    world.chain.rpc.call("anvil_mine", &json!([1]));
+    let node = &world.node;
+    let behind = "behind the beacon node";
+    world.refuses(1, &format!("validator remove --keyshares keys {node}"), &[behind, LIVE]);
+    world.refuses(1, &format!("cluster withdraw {CLUSTER} --keep-days 60 {node}"), &[behind, SHORT]);
+    let ready = format!(
+        "validator ready --keyshares keys --withdrawal {OWNER} --waive operator_heard,operator_synced,operator_share"
+    );
+    expect(&world.chain, 3, &format!("{ready} {node}"), behind);
+}
+
+#[test]
+fn a_top_up_for_days_that_nobody_can_count_does_not_end_well() {
+    let world = World::registered();
+    let top_up = format!("cluster deposit {CLUSTER} --days 50 {BY_KEY}");
+    let done = world.chain.ends(1, &top_up);
+    assert!(done["stake_problem"].to_string().contains("no beacon node"), "{done}");
+    world.chain.ok(&format!("{top_up} --effective-balance 32"));
+    for (source, is_upper_bound) in [("", true), (world.node.as_str(), false)] {
+        let listed = world.chain.ok(&format!("cluster list --owner {OWNER} {source}"));
+        assert_eq!(listed["clusters"][0]["is_upper_bound"], is_upper_bound);
+    }
 }

@@ -20,6 +20,7 @@ fn a_move_goes_on_from_a_checkpoint_before_its_removal_and_from_one_after_it() {
     world.silence();
     world.mine();
     let after = format!("{MOVE} {}", world.chain.checkpoint());
+    world.catch_up();
     world.chain.prune();
     // It may have been liquidated, and rescued with another client.
     world.waits(&after, "1 of 2 full epochs");
@@ -67,6 +68,8 @@ fn a_registration_is_refused_where_nobody_can_tell_how_the_old_operators_ended()
     world.turn_back();
     world.chain.ok("validator remove --keyshares keys --signer-key-file owner");
     world.silence();
+    world.catch_up();
+    world.mine();
     let register = world.with("register --keyshares new --days 30 --signer-key-file owner");
     world.chain.refused(&register, "it is not known whether the validators attested until their removal");
     world.rewards(world.beacon.config.epoch() - 4, &[]);
