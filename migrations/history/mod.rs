@@ -23,7 +23,8 @@ pub enum HistoryTable {
     /// present, is the last slot in which the node may have sent a message, u64. A standby group adds `group`
     /// (schema 3). A slashing brake is a row `brake/`, owner 20, validator key 48: released u8 (0 or 1),
     /// then the epoch of its end, u64, if it has one. A watch for a second signer is a row `watch/`,
-    /// validator key 48: the first epoch after its wait and the epoch in which one was last closed, each u64.
+    /// validator key 48: the first epoch after its wait, the epoch in which one was last closed, and the last
+    /// in which it was live, each u64.
     Binding,
     /// Each share's source, target and slot watermarks.
     Marks,

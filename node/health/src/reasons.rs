@@ -943,9 +943,9 @@ reasons! {
         says: ("{count} {MOVED_WAIT}"),
         remedy: "Check that your clients follow the right chain, and wait. See GUARDS.md.",
     }
-    /// New or paused validators wait longer, because no beacon node tells who is live.
+    /// New or paused validators are held, because no beacon node tells who is live or has attested.
     "newcomers_liveness_unknown" NewcomersLivenessUnknown => {
-        is: Note, fault: BeaconNode, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
+        is: Note, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Eligible,
         explains: [&[C::DoppelgangerNewcomers]],
         says: ("no beacon node reports validator liveness: {LIVENESS_FLAGS}"),
         remedy: "Turn on the beacon node's liveness tracking. See GUARDS.md.",

@@ -207,6 +207,7 @@ impl OperatorService {
             beacon: parts.beacon.clone(),
             statuses: context.statuses.clone(),
             directory: Arc::clone(&context.directory),
+            duty_cache: Arc::clone(duty_cache),
             freshness: context.freshness.clone(),
             vault: parts.vault,
             rule: context.guards.watch.clone(),

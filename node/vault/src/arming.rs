@@ -1,6 +1,6 @@
 //! Loads key shares for signing, which sets their minimum slashing protection watermarks, and unloads them.
 
-use types::{Epoch, PublicKeyBytes};
+use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::error::{LoadError, Result};
 use crate::floor::{FloorStatus, WatermarkFloor};
@@ -69,6 +69,14 @@ impl Vault {
     /// The database failed.
     pub fn last_attested_epoch(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>> {
         Ok(history::read_attestations(&self.history, share)?.last().map(|record| record.target))
+    }
+
+    /// As [`Self::last_attested_epoch`], for blocks.
+    ///
+    /// # Errors
+    /// The database failed.
+    pub fn last_proposed_slot(&self, share: &PublicKeyBytes) -> Result<Option<Slot>> {
+        Ok(history::read_proposed_slots(&self.history, share)?.pop())
     }
 
     /// Raises, stores and returns the slashing protection watermarks of key shares that are being loaded for

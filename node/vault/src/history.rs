@@ -378,6 +378,13 @@ pub(crate) fn read_attestations(db: &HistoryDb, share: &PublicKeyBytes) -> Resul
     })
 }
 
+/// Returns the slots of a share's recorded blocks, in ascending order.
+pub(crate) fn read_proposed_slots(db: &HistoryDb, share: &PublicKeyBytes) -> Result<Vec<Slot>> {
+    read_rows(db, HistoryTable::Proposals, &share.0, |key, _| {
+        Ok(Slot(decode_record_key(key, "proposals")?.0))
+    })
+}
+
 /// Decodes the database key of a recorded attestation or block into its target epoch or slot, and its signing
 /// root.
 fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root)> {

@@ -2,7 +2,7 @@
 //! vault remembers the watch, so that no restart, restore or standby takeover ends it.
 //!
 //! A watch opens when a validator is registered or reactivated, and with a [pause](crate::brake) after its
-//! owner's slashing. It closes once the validator's own committee has signed for it after that wait. Both
+//! owner's slashing. It closes once the validator's own committee has signed for it after that wait. The
 //! epochs of a row only rise, so copies merge by taking the later of each.
 //!
 //! **Bound**: one row for each validator that this operator has had, as for the watermarks.
@@ -32,24 +32,32 @@ pub(crate) struct WatchRow {
     from: Epoch,
     /// The epoch in which its committee's signature last closed a watch.
     closed: Epoch,
+    /// The last epoch in which it was seen live while watched.
+    live: Epoch,
 }
 
 impl WatchRow {
     pub(crate) fn decode(validator: &[u8], value: &[u8]) -> Option<Self> {
-        let (&[from, closed], []) = value.as_chunks() else { return None };
+        let (&[from, closed, live], []) = value.as_chunks() else { return None };
         Some(Self {
             validator: validator.try_into().ok()?,
             from: Epoch(u64::from_le_bytes(from)),
             closed: Epoch(u64::from_le_bytes(closed)),
+            live: Epoch(u64::from_le_bytes(live)),
         })
     }
 
     fn encode(&self) -> Vec<u8> {
-        [self.from.get(), self.closed.get()].map(u64::to_le_bytes).concat()
+        [self.from.get(), self.closed.get(), self.live.get()].map(u64::to_le_bytes).concat()
     }
 
     fn merged_with(self, other: Self) -> Self {
-        Self { from: self.from.max(other.from), closed: self.closed.max(other.closed), ..self }
+        Self {
+            from: self.from.max(other.from),
+            closed: self.closed.max(other.closed),
+            live: self.live.max(other.live),
+            ..self
+        }
     }
 
     pub(crate) fn to_etcd_row(self) -> ReplicatedRow {
@@ -125,7 +133,28 @@ impl Vault {
     /// # Errors
     /// The database failed. Nothing is changed then.
     pub fn open_watches(&self, watches: &[(PublicKeyBytes, Epoch)]) -> Result<()> {
-        let rows = watches.iter().map(|&(validator, from)| WatchRow { validator, from, closed: Epoch(0) });
+        let rows =
+            watches.iter().map(|&(validator, from)| WatchRow { validator, from, ..WatchRow::default() });
+        self.write_local_watches(rows)
+    }
+
+    /// Returns the last epoch in which a validator was seen live while it was watched. Does no I/O.
+    #[must_use]
+    pub fn last_seen_live(&self, validator: &PublicKeyBytes) -> Option<Epoch> {
+        self.watches.lock().get(validator).map(|row| row.live).filter(|live| *live != Epoch(0))
+    }
+
+    /// Stores the epoch in which each validator was seen live. Every machine of a standby group looks for
+    /// itself.
+    ///
+    /// # Errors
+    /// The database failed. Nothing is changed then.
+    pub fn record_seen_live(&self, seen: &[(PublicKeyBytes, Epoch)]) -> Result<()> {
+        let rows = seen.iter().map(|&(validator, live)| WatchRow { validator, live, ..WatchRow::default() });
+        self.write_local_watches(rows)
+    }
+
+    fn write_local_watches(&self, rows: impl Iterator<Item = WatchRow>) -> Result<()> {
         let stored = SlashingDbTxn::transact(&self.history, |tables| {
             rows.map(|row| tables.merge_watch(row)).collect::<Result<Vec<_>>>()
         })?;
@@ -139,7 +168,8 @@ impl Vault {
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. Nothing is changed then.
     pub fn close_watches(&self, signed: &[(PublicKeyBytes, Epoch)]) -> Result<()> {
-        let rows = signed.iter().map(|&(validator, closed)| WatchRow { validator, from: Epoch(0), closed });
+        let rows =
+            signed.iter().map(|&(validator, closed)| WatchRow { validator, closed, ..WatchRow::default() });
         let stored = SlashingDbTxn::transact(&self.history, |tables| {
             let stored = rows.map(|row| tables.merge_watch(row)).collect::<Result<Vec<_>>>()?;
             if let Some(fence) = &self.fence {

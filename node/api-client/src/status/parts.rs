@@ -145,6 +145,15 @@ pub struct Safety {
     pub brake: SlashingBrake,
 }
 
+impl Safety {
+    /// Validators whose attestations and blocks are withheld because their keys may sign elsewhere.
+    #[must_use]
+    pub fn held(&self) -> usize {
+        let paused: usize = self.brake.stopped.iter().map(|owner| owner.validators).sum();
+        paused.saturating_add(self.doppelganger.as_ref().map_or(0, |check| check.under_observation))
+    }
+}
+
 /// The slashing brake.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlashingBrake {

@@ -271,7 +271,7 @@ impl fmt::Display for StatusText<'_> {
             let slashed = (validators.slashed > 0).then(|| format!(", {} SLASHED", validators.slashed));
             writeln!(f, "validators  {} observed{}", validators.mine, slashed.unwrap_or_default())?;
         } else {
-            writeln!(f, "validators  {}", ValidatorsText(validators))?;
+            writeln!(f, "validators  {}", ValidatorsText(validators, self.0.safety.held()))?;
         }
         writeln!(
             f,
@@ -300,14 +300,20 @@ impl fmt::Display for StatusText<'_> {
     }
 }
 
-struct ValidatorsText<'a>(&'a ValidatorsStatus);
+/// With the number of those that are held.
+struct ValidatorsText<'a>(&'a ValidatorsStatus, usize);
 
 impl fmt::Display for ValidatorsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ValidatorsStatus { mine, ready, waiting_shares, blocked_shares, unknown, slashed, .. } = *self.0;
-        write!(f, "{mine}, {} can sign", plural(ready.saturating_sub(blocked_shares), "share"))?;
+        write!(
+            f,
+            "{mine}, {} can sign",
+            plural(ready.saturating_sub(blocked_shares).saturating_sub(self.1), "share")
+        )?;
         let troubles = [
             (waiting_shares, "not activated yet"),
+            (self.1, "held in case they sign elsewhere"),
             (self.0.awaiting_proof, "more waiting for a proof"),
             (blocked_shares, "with watermarks ahead of the chain"),
             (unknown, "with no status from a beacon node"),
@@ -464,10 +470,10 @@ mod tests {
     #[test]
     fn shares_that_cannot_sign_and_failures_are_counted_apart() {
         let well = ValidatorsStatus { mine: 5, ready: 5, ..ValidatorsStatus::default() };
-        assert_eq!(ValidatorsText(&well).to_string(), "5, 5 shares can sign");
+        assert_eq!(ValidatorsText(&well, 0).to_string(), "5, 5 shares can sign");
         let unproven = ValidatorsStatus { awaiting_proof: 96, ..ValidatorsStatus::default() };
         assert_eq!(
-            ValidatorsText(&unproven).to_string(),
+            ValidatorsText(&unproven, 0).to_string(),
             "0, 0 shares can sign, 96 more waiting for a proof"
         );
         let status = Status {

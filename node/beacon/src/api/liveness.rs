@@ -61,7 +61,8 @@ impl BeaconNodes {
     }
 
     /// Whether any beacon node saw each validator live in `epoch`, ordered by index. Validators that no node
-    /// reported on are omitted. An empty list makes no request.
+    /// reported on are omitted, and "not live" is no report from a node that is behind, or lately was. An
+    /// empty list makes no request.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -79,7 +80,11 @@ impl BeaconNodes {
         let request = &Request::post(path, encode(call, &indices)?);
         let supervision = self.supervision();
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask(&node, call, request, deadline, read_json::<Data<Vec<LivenessJson>>>).await
+            let read = read_json::<Data<Vec<LivenessJson>>>;
+            let mut answer = supervision.ask(&node, call, request, deadline, read).await?;
+            let report = node.health().report(std::time::Instant::now(), self.budgets().keep_up);
+            answer.data.retain(|one| one.is_live || (report.is_serving && report.has_kept_up));
+            Ok(answer)
         };
         let answers = self.survey(call, ask).await?;
         let mut seen: BTreeMap<ValidatorIndex, bool> = BTreeMap::new();

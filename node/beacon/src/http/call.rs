@@ -289,7 +289,9 @@ impl Budgets {
             Call::CommitteeSubscriptions | Call::SyncSubscriptions | Call::BlockVotes => self.common,
             Call::RegisterValidators | Call::PrepareProposers | Call::SubmitExit => self.common,
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
-            Call::Validators | Call::Committees | Call::Liveness | Call::Stakes | Call::Rewards => self.bulk,
+            Call::Validators | Call::Committees | Call::Stakes | Call::Rewards => self.bulk,
+            // A duty may wait for it, so a slow spare must not hold the answer back.
+            Call::Liveness => self.duties,
             Call::Earnings => self.bulk,
             Call::Payout | Call::SyncCommittee => self.common,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,

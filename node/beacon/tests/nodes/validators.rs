@@ -87,3 +87,14 @@ async fn when_no_form_is_taken_that_is_an_error_and_all_are_tried_again() {
     node.on(PATH_VALIDATORS, gateway(|method, _| (method == Method::GET).then_some(405)));
     assert_eq!(requests(&node, &nodes).await, (1, 0));
 }
+
+#[tokio::test]
+async fn a_node_that_is_behind_shows_a_validator_live_but_never_silent() {
+    let node = FakeNode::start().await;
+    node.on(PATH_SYNCING, report(4, 500, &[]));
+    let body = r#"{"data":[{"index":"1","is_live":true},{"index":"2","is_live":false}]}"#;
+    node.on("/eth/v1/validator/liveness/", Answer::ok(body));
+    let nodes = probed(&[&node], 1).await;
+    let answer = nodes.liveness(types::Epoch(1), &[1, 2].map(types::ValidatorIndex)).await;
+    assert_eq!(answer.unwrap(), [(types::ValidatorIndex(1), true)]);
+}

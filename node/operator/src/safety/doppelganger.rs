@@ -10,18 +10,19 @@
 //! validator may sign in an epoch if all of this holds:
 //!
 //! 1. Its wait is over.
-//! 2. A beacon node has told about the wait's last epoch, and lately. Without an answer it does not sign.
-//! 3. Two epochs have been told about since it was last seen live. Two, because a running client misses an
-//!    attestation now and then.
+//! 2. The beacon nodes have told about two epochs in a row: the newest that they can, and not before the last
+//!    two of the wait. Without an answer it does not sign.
+//! 3. It was live in neither, nor since. Two epochs, because a running client misses an attestation now and
+//!    then.
 //!
 //! Liveness does not count up to the last epoch in which the own committee signed. Nor does it count while
 //! the former operators of a moved validator may still have signed, but for the epoch before the signature:
 //! they are a second signer too if they do not stop.
 //!
 //! A watched validator takes part in consensus, so that it sees its committee sign. Attestations, blocks and
-//! RANDAO reveals are withheld. So are aggregates, since beacon nodes count them as liveness: a committee
-//! would keep detecting itself. Selection proofs are signed: on their own they reach no beacon node, and a
-//! leader that lacks one omits that aggregator for the whole committee.
+//! RANDAO reveals are withheld. So are aggregates and payload attestations, since beacon nodes count them as
+//! liveness: a committee would keep detecting itself. Selection proofs are signed: on their own they reach no
+//! beacon node, and a leader that lacks one omits that aggregator for the whole committee.
 //!
 //! **Bound**: one entry for each of our validators, and for those that left in the last [`KEPT_EPOCHS`].
 
@@ -51,12 +52,12 @@ pub(crate) const fn doppelganger_gated_role(object: &Signable) -> Option<BeaconR
     match object {
         Signable::Randao(_) | Signable::Block(_) | Signable::Envelope(_) => Some(BeaconRole::Proposer),
         Signable::Aggregate(_) => Some(BeaconRole::Aggregator),
+        Signable::PayloadAttestation(_) => Some(BeaconRole::PayloadAttester),
         Signable::SlotSelection(_)
         | Signable::SyncSelection(_)
         | Signable::Contribution(_)
         | Signable::Registration(_)
         | Signable::Exit(_)
-        | Signable::PayloadAttestation(_)
         | Signable::Preferences(_)
         | Signable::RequestAuth(_) => None,
     }
@@ -71,6 +72,8 @@ pub(crate) struct Candidate {
     pub watched_from: Option<Epoch>,
     /// The last epoch in which its former operators may have signed, if it was moved.
     pub former_until: Option<Epoch>,
+    /// The last epoch in which the vault knows it to have been live.
+    pub stored_live: Option<Epoch>,
 }
 
 /// What a beacon node says of one validator in one epoch.
@@ -94,16 +97,16 @@ enum StartCheck {
 }
 
 /// What is known of who signs for one validator. Each epoch is the last of its kind.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 struct Record {
     /// `None` while it is not ours, or not active.
     candidate: Option<Candidate>,
     start_check: StartCheck,
-    /// Since when this process has watched it.
-    watched_since: Option<Epoch>,
     live: Option<Epoch>,
-    told: Option<Epoch>,
-    current_until: Option<Epoch>,
+    /// The recent epochs that were told about, each with its [`Sighting::current_until`].
+    told: BTreeMap<Epoch, Epoch>,
+    /// The first epoch at the end of its wait in which its committee came to sign, and this node did not.
+    withheld: Option<Epoch>,
     /// A quorum of its committee signed for it.
     quorum: Option<Epoch>,
     /// This node signed for it. Of a watch only the first signature counts: see
@@ -129,14 +132,26 @@ impl Record {
         (Some(live) > former_until || live.next() >= now).then_some(live)
     }
 
-    /// Rule 2 of the module.
-    fn is_told(&self, from: Epoch, now: Epoch) -> bool {
-        self.told.map(Epoch::next) >= Some(from) && self.current_until >= Some(now)
+    /// Returns `true` if nothing needs to be asked about an epoch that is not the last.
+    fn is_settled(&self, epoch: Epoch) -> bool {
+        let former_until = self.candidate.and_then(|candidate| candidate.former_until);
+        self.told.contains_key(&epoch) || Some(epoch) <= self.quorum.max(self.signed).max(former_until)
+    }
+
+    /// Rule 2 of the module: returns the later of the two epochs.
+    fn last_told(&self, from: Epoch, now: Epoch) -> Option<Epoch> {
+        let current = self.told.range(from.saturating_sub(1)..).filter(|(_, until)| **until >= now);
+        current.map(|(epoch, _)| *epoch).rfind(|epoch| self.is_settled(epoch.saturating_sub(1)))
     }
 
     fn may_sign(&self, from: Epoch, now: Epoch) -> bool {
-        let is_long_ago = |live: Epoch| Some(live.saturating_add(QUIET_EPOCHS)) <= self.told;
-        now >= from && self.is_told(from, now) && self.second_signer(now).is_none_or(is_long_ago)
+        let silent_from = self.second_signer(now).map(|live| live.saturating_add(QUIET_EPOCHS));
+        now >= from && self.last_told(from, now).is_some_and(|told| Some(told) >= silent_from)
+    }
+
+    /// Returns `true` if its wait is over, and no answer is recent.
+    fn is_untold(&self, now: Epoch) -> bool {
+        self.open_wait().is_some_and(|from| now >= from) && self.told.values().all(|until| *until < now)
     }
 
     /// Returns `true` if the check withholds its signatures now. The wait of a new share and the pause after
@@ -146,14 +161,12 @@ impl Record {
         self.open_wait().is_some_and(|from| is_due(from) && !self.may_sign(from, now))
     }
 
-    /// Returns `true` if it is withheld and cannot be live by its own committee: this node would have seen
-    /// that by now. Go nodes begin an epoch earlier than we do, and a node that was away sits one out.
+    /// Returns `true` if it is withheld and cannot be live by its own committee, whose signatures this node
+    /// would have heard. A node that is cut off, or stands by, knows nothing of the kind.
     fn runs_elsewhere(&self, now: Epoch) -> bool {
-        let is_certain = |live| {
-            let sure_from = self.watched_since.map(|since| since.saturating_add(QUIET_EPOCHS));
-            sure_from.is_some_and(|sure_from| live >= sure_from && now > sure_from)
-        };
-        self.is_withheld(now) && self.second_signer(now).is_some_and(is_certain)
+        let has_listened =
+            self.withheld.is_some_and(|first| first < now && self.second_signer(now) >= Some(first));
+        has_listened && self.is_withheld(now)
     }
 
     fn begin_or_end_start_check(&mut self, candidate: Candidate, now: Epoch) {
@@ -199,6 +212,7 @@ pub(crate) struct Doppelganger {
 impl Doppelganger {
     /// Takes in which validators are ours now.
     pub(crate) fn update(&mut self, now: Epoch, candidates: &[Candidate]) {
+        let is_recent = |epoch: Epoch| epoch.saturating_add(KEPT_EPOCHS) > now;
         let ours: BTreeSet<_> = candidates.iter().map(|candidate| candidate.index).collect();
         for (_, record) in self.validators.iter_mut().filter(|(index, _)| !ours.contains(index)) {
             *record = Record { quorum: record.quorum, signed: record.signed, ..Record::default() };
@@ -206,25 +220,28 @@ impl Doppelganger {
         for candidate in candidates {
             let record = self.validators.entry(candidate.index).or_default();
             record.candidate = Some(*candidate);
+            record.live = record.live.max(candidate.stored_live);
+            // Later ones come from a clock that was ahead.
+            record.told.retain(|epoch, _| *epoch <= now && is_recent(*epoch));
             if self.checks_start {
                 record.begin_or_end_start_check(*candidate, now);
             }
-            record.watched_since = record.open_wait().map(|_| record.watched_since.unwrap_or(now));
+            record.withheld = record.withheld.filter(|_| record.open_wait().is_some());
         }
-        let is_recent = |epoch: Epoch| epoch.saturating_add(KEPT_EPOCHS) > now;
         self.validators.retain(|_, record| {
             record.candidate.is_some() || record.quorum.max(record.signed).is_some_and(is_recent)
         });
     }
 
-    /// Returns the watched validators that were not seen live in `epoch` or later.
+    /// Returns the watched validators that are not known to be live in `epoch` or later.
     pub(crate) fn not_seen_since(&self, epoch: Epoch) -> Vec<Candidate> {
-        self.watched_if(|record| record.live < Some(epoch))
+        self.watched_if(|record| record.live < Some(epoch) || !record.told.contains_key(&epoch))
     }
 
-    /// Returns the watched validators of which nothing is known in `epoch` or later.
-    pub(crate) fn not_told_since(&self, epoch: Epoch) -> Vec<Candidate> {
-        self.watched_if(|record| record.told < Some(epoch))
+    /// Returns the watched validators that lack an answer about `epoch`, which only the chain can give `now`.
+    pub(crate) fn lacking(&self, epoch: Epoch, now: Epoch) -> Vec<Candidate> {
+        let counts = |from: Epoch| epoch.saturating_add(QUIET_EPOCHS) >= from && now >= from;
+        self.watched_if(|record| record.open_wait().is_some_and(counts) && !record.told.contains_key(&epoch))
     }
 
     fn watched_if(&self, is_meant: impl Fn(&Record) -> bool) -> Vec<Candidate> {
@@ -235,7 +252,7 @@ impl Doppelganger {
     /// Returns `true` if a validator's wait is over, and only an answer is missing.
     pub(crate) fn lacks_answer(&self, now: Epoch) -> bool {
         let lacks = |record: &Record| {
-            record.open_wait().is_some_and(|from| now >= from && !record.is_told(from, now))
+            record.open_wait().is_some_and(|from| now >= from && record.last_told(from, now).is_none())
         };
         self.validators.values().any(lacks)
     }
@@ -247,10 +264,34 @@ impl Doppelganger {
             record.live = record.live.max(Some(sighting.epoch));
         }
         if sighting.is_live || sighting.current_until.is_some() {
-            record.told = record.told.max(Some(sighting.epoch));
             let current_until = sighting.current_until.unwrap_or(sighting.epoch.next());
-            record.current_until = record.current_until.max(Some(current_until));
+            record.told.entry(sighting.epoch).or_insert(current_until);
         }
+    }
+
+    /// Takes back "silent": a beacon node now says "live", which may mean this validator's sync committee
+    /// messages. In an epoch in which its committee signed, that is no news.
+    pub(crate) fn record_doubt(&mut self, index: ValidatorIndex, epoch: Epoch) {
+        let Some(record) = self.validators.get_mut(&index) else { return };
+        if Some(epoch) <= record.quorum {
+            record.told.entry(epoch).or_insert(epoch.next());
+        } else if record.live < Some(epoch) {
+            record.told.remove(&epoch);
+        }
+    }
+
+    /// Records that the committee came to sign an attestation or block in `epoch`, and this node did not.
+    pub(crate) fn record_withheld(&mut self, index: ValidatorIndex, epoch: Epoch) {
+        let Some(record) = self.validators.get_mut(&index) else { return };
+        if let Some(from) = record.open_wait().filter(|from| epoch.next() >= *from) {
+            record.withheld = record.withheld.filter(|first| first.next() >= from).or(Some(epoch));
+        }
+    }
+
+    /// Returns the last epoch in which it was live, if the vault has an earlier one.
+    pub(crate) fn unstored_sighting(&self, candidate: &Candidate) -> Option<Epoch> {
+        let live = self.validators.get(&candidate.index)?.live;
+        live.filter(|_| candidate.watched_from.is_some() && live > candidate.stored_live)
     }
 
     /// Records whether the last question about liveness failed, and returns that of the one before.
@@ -283,7 +324,8 @@ impl Doppelganger {
     /// Returns `true` if the validator may sign in `epoch`. `watched_from` is from the vault, so a watch
     /// holds before [`Self::update`] has told of it.
     pub(crate) fn may_sign(&self, index: ValidatorIndex, watched_from: Option<Epoch>, epoch: Epoch) -> bool {
-        let record = self.validators.get(&index).copied().unwrap_or_default();
+        let unknown = Record::default();
+        let record = self.validators.get(&index).unwrap_or(&unknown);
         !(self.checks_start && record.start_check == StartCheck::NotBegun)
             && record.wait_end(watched_from).is_none_or(|from| record.may_sign(from, epoch))
     }
@@ -310,8 +352,6 @@ impl Doppelganger {
     pub(crate) fn status(&self, now: Epoch) -> Option<DoppelgangerStatus> {
         let withheld: Vec<_> = self.validators.iter().filter(|(_, record)| record.is_withheld(now)).collect();
         let elsewhere: Vec<_> = withheld.iter().filter(|(_, record)| record.runs_elsewhere(now)).collect();
-        let is_untold =
-            |record: &Record| record.current_until < Some(now) || record.told.map(Epoch::next) < Some(now);
         (self.checks_start || !withheld.is_empty()).then(|| DoppelgangerStatus {
             watched: withheld.len(),
             after_start: withheld
@@ -321,7 +361,7 @@ impl Doppelganger {
             alive: withheld.iter().filter(|(_, record)| record.second_signer(now).is_some()).count(),
             elsewhere: elsewhere.len(),
             first_elsewhere: elsewhere.first().map(|(index, _)| **index),
-            is_unanswered: self.has_query_failed && withheld.iter().any(|(_, record)| is_untold(record)),
+            is_unanswered: self.has_query_failed && withheld.iter().any(|(_, record)| record.is_untold(now)),
         })
     }
 

@@ -4,8 +4,10 @@
 //! It looks late in every slot, so the answer about an epoch is there before the next one begins, and a
 //! silent validator loses no slot. With no validator watched it asks nothing.
 //!
-//! Teku and Grandine report liveness only with a flag. The attestations on the chain then take its place.
-//! They are known an epoch later, so the validator signs an epoch later.
+//! The attestations on the chain fill what liveness leaves open. They are known an epoch later, so the
+//! validator may sign an epoch later. Teku and Grandine report liveness only with a flag; no beacon node
+//! tells about the epoch before the last; and Grandine calls a validator live for its sync committee
+//! messages, which are too costly to withhold.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +17,6 @@ use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use health::LIVENESS_FLAGS;
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
 use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 use vault::{SignerId, Vault};
 
@@ -24,6 +25,7 @@ use crate::safety::doppelganger::{Candidate, DoppelgangerHandle, Sighting};
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::lease::Lease;
 use crate::state::directory::RegistrySnapshot;
+use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// The look comes this part of a slot before its end: after the aggregates, and in time for the next slot.
@@ -42,12 +44,13 @@ pub(crate) struct LivenessWatch {
     pub beacon: BeaconNodes,
     pub statuses: ValidatorStatuses,
     pub directory: Arc<ArcSwap<RegistrySnapshot>>,
+    pub duty_cache: Arc<DutyCache>,
     pub freshness: RegistryFreshness,
     pub vault: Arc<Vault>,
     pub rule: DoppelgangerHandle,
     /// In a standby group, only its holder may write.
     pub lease: Option<Arc<dyn Lease>>,
-    /// The watched shares whose last attestation was read from the database.
+    /// The watched shares whose last signature was read from the database.
     pub recalled: BTreeSet<PublicKeyBytes>,
 }
 
@@ -101,19 +104,22 @@ impl LivenessWatch {
         let candidates = self.candidates(now);
         let plain: Vec<_> = candidates.iter().map(|(_, candidate)| *candidate).collect();
         self.rule.lock().update(now, &plain);
-        self.recall_own_attestations(&candidates).await;
+        self.recall_own_signatures(&candidates).await;
+        self.close_watches(&candidates).await;
         let is_epoch_over = is_late && self.clock.epoch_of(slot.next()) != now;
         let (before, present) = tokio::join!(
             self.ask_liveness(now.saturating_sub(1), now > Epoch(0)),
             self.ask_liveness(now, is_epoch_over)
         );
         self.note_failure(before.as_ref().and(present.as_ref()).err());
-        if before.is_err() {
-            self.ask_chain(now).await;
+        self.store_sightings(&candidates).await;
+        for back in [CHAIN_LAG_EPOCHS, CHAIN_LAG_EPOCHS + 1] {
+            if let Some(epoch) = now.get().checked_sub(back) {
+                self.ask_chain(Epoch(epoch), now).await;
+            }
         }
         // The answers may have ended checks.
-        self.rule.lock().update(now, &plain);
-        self.close_watches(&candidates).await;
+        self.rule.lock().update(self.clock.epoch().max(now), &plain);
     }
 
     /// Includes those that become active in the next epoch, whose first duty would come before the next look.
@@ -131,14 +137,15 @@ impl LivenessWatch {
                 watched_from: self.vault.watched_from(&own.public_key, own.owner),
                 // Operators that have not seen the removal sign to the end of the next epoch.
                 former_until: removals(&own.public_key).map(Epoch::next),
+                stored_live: self.vault.last_seen_live(&own.public_key),
             };
             candidates.push((SignerId { validator: own.public_key, share: own.share }, candidate));
         }
         candidates
     }
 
-    /// Tells the check what newly watched shares attested before this process began.
-    async fn recall_own_attestations(&mut self, candidates: &Candidates) {
+    /// Tells the check what newly watched shares signed before this process began.
+    async fn recall_own_signatures(&mut self, candidates: &Candidates) {
         let watched = candidates.iter().filter(|(_, candidate)| candidate.watched_from.is_some());
         let known =
             std::mem::replace(&mut self.recalled, watched.clone().map(|(signer, _)| signer.share).collect());
@@ -147,8 +154,10 @@ impl LivenessWatch {
             return;
         }
         let vault = Arc::clone(&self.vault);
+        let clock = Arc::clone(&self.clock);
         let read = move |(signer, candidate): (SignerId, Candidate)| {
-            Some((candidate, vault.last_attested_epoch(&signer.share).ok()??))
+            let proposed = vault.last_proposed_slot(&signer.share).ok()?.map(|slot| clock.epoch_of(slot));
+            Some((candidate, vault.last_attested_epoch(&signer.share).ok()?.max(proposed)?))
         };
         let found = spawn_blocking(move || new.into_iter().filter_map(read).collect::<Vec<_>>()).await;
         for (candidate, epoch) in found.unwrap_or_default() {
@@ -160,22 +169,34 @@ impl LivenessWatch {
     async fn ask_liveness(&self, epoch: Epoch, is_over: bool) -> Result<(), String> {
         let asked = self.rule.lock().not_seen_since(epoch);
         let indices = self.active_in(epoch, &asked, is_over.then(|| epoch.next()));
-        let answer = self.within_half_a_slot(self.beacon.liveness(epoch, &indices)).await?;
+        let mut answer = self.beacon.liveness(epoch, &indices).await.map_err(|error| error.to_string())?;
         let has_all = answer.len() == indices.len();
-        self.record(epoch, answer, is_over.then(|| epoch.next()));
-        if has_all { Ok(()) } else { Err("the answer leaves out validators".to_owned()) }
+        let members = self.sync_committee_members(epoch);
+        for (index, _) in answer.extract_if(.., |(index, is_live)| *is_live && members.contains(index)) {
+            self.rule.lock().record_doubt(index, epoch);
+        }
+        self.record(epoch, &answer, is_over.then(|| epoch.next()));
+        if has_all { Ok(()) } else { Err("no synced beacon node tells about every validator".to_owned()) }
     }
 
-    /// Asks for the attestations of the newest epoch that the chain can tell about.
-    async fn ask_chain(&self, now: Epoch) {
-        let Some(epoch) = now.get().checked_sub(CHAIN_LAG_EPOCHS).map(Epoch) else { return };
-        let asked = self.rule.lock().not_told_since(epoch);
-        let indices = self.active_in(epoch, &asked, Some(now.next()));
+    /// The next period's members begin in the last slot of this one.
+    fn sync_committee_members(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+        let periods = [epoch, epoch.next()].map(|epoch| self.clock.sync_period_of(epoch));
+        let duties = periods.into_iter().flat_map(|period| self.duty_cache.own_sync_duties(period));
+        duties.map(|duty| duty.validator_index).collect()
+    }
+
+    /// Asks for the attestations of `epoch`, where an answer is missing.
+    async fn ask_chain(&self, epoch: Epoch, now: Epoch) {
+        // Until the chain can tell about the next epoch, and has been asked.
+        let current_until = Some(epoch.next().saturating_add(CHAIN_LAG_EPOCHS));
+        let asked = self.rule.lock().lacking(epoch, now);
+        let indices = self.active_in(epoch, &asked, current_until);
         if indices.is_empty() {
             return;
         }
-        match self.within_half_a_slot(self.beacon.attested(epoch, &indices)).await {
-            Ok(answer) => self.record(epoch, answer, Some(now.next())),
+        match self.beacon.attested(epoch, &indices).await {
+            Ok(answer) => self.record(epoch, &answer, current_until),
             Err(error) => tracing::debug!(%epoch, %error, "the attestations of an epoch are not known"),
         }
     }
@@ -189,13 +210,14 @@ impl LivenessWatch {
     ) -> Vec<ValidatorIndex> {
         let (active, pending): (Vec<&Candidate>, Vec<_>) =
             asked.iter().partition(|one| one.activation <= epoch);
-        self.record(epoch, pending.iter().map(|one| (one.index, false)).collect(), current_until);
+        let silent: Vec<_> = pending.iter().map(|one| (one.index, false)).collect();
+        self.record(epoch, &silent, current_until);
         active.iter().map(|one| one.index).collect()
     }
 
-    fn record(&self, epoch: Epoch, answer: Vec<(ValidatorIndex, bool)>, current_until: Option<Epoch>) {
+    fn record(&self, epoch: Epoch, answer: &[(ValidatorIndex, bool)], current_until: Option<Epoch>) {
         let mut rule = self.rule.lock();
-        for (index, is_live) in &answer {
+        for (index, is_live) in answer {
             rule.record_sighting(*index, Sighting { epoch, is_live: *is_live, current_until });
         }
         let now = self.clock.epoch();
@@ -210,18 +232,25 @@ impl LivenessWatch {
         }
     }
 
-    async fn within_half_a_slot<T>(
-        &self,
-        question: impl Future<Output = Result<T, beacon::BeaconError>>,
-    ) -> Result<T, String> {
-        let answer = timeout(Duration::from_millis(self.clock.slot_millis() / 2), question).await;
-        answer.map_err(|_| "no answer in half a slot".to_owned())?.map_err(|error| error.to_string())
-    }
-
     fn note_failure(&self, error: Option<&String>) {
         let had_failed = self.rule.lock().set_query_failed(error.is_some());
         if let Some(error) = error.filter(|_| !had_failed) {
             tracing::warn!(%error, "doppelganger check: no beacon node reports validator liveness; {LIVENESS_FLAGS}");
+        }
+    }
+
+    /// A beacon node that restarts with this node has forgotten them too. After a failure the next look tries
+    /// again.
+    async fn store_sightings(&self, candidates: &Candidates) {
+        let unstored = |(signer, candidate): &(SignerId, Candidate)| {
+            Some((signer.validator, self.rule.lock().unstored_sighting(candidate)?))
+        };
+        let live: Vec<_> = candidates.iter().filter_map(unstored).collect();
+        let vault = Arc::clone(&self.vault);
+        if !live.is_empty()
+            && let Ok(Err(error)) = spawn_blocking(move || vault.record_seen_live(&live)).await
+        {
+            tracing::debug!(%error, "which validators are live is not stored yet");
         }
     }
 

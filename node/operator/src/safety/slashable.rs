@@ -51,6 +51,7 @@ impl SigningGuards {
         let epoch = self.clock.epoch_of(duty_slot);
         let owner = self.owner_of(&signer);
         if self.vault.is_owner_paused(owner, epoch) {
+            self.doppelganger.lock().record_withheld(validator, epoch);
             return Err(WithholdReason::SlashingBrake);
         }
         if is_unverified {
@@ -67,6 +68,7 @@ impl SigningGuards {
         let watched_from = self.vault.watched_from(&signer.validator, owner);
         let mut doppelganger = self.doppelganger.lock();
         if !doppelganger.may_sign(validator, watched_from, epoch) {
+            doppelganger.record_withheld(validator, epoch);
             return Err(WithholdReason::Doppelganger);
         }
         doppelganger.record_signature(validator, watched_from, epoch);

@@ -95,3 +95,13 @@ fn a_standby_machine_learns_that_a_watch_is_closed() {
     active.close_watches(&[(WATCHED, Epoch(12))]).unwrap();
     assert_eq!(follow(shared.0.lock().unwrap().as_ref().unwrap()), None);
 }
+
+#[test]
+fn the_last_sighting_outlasts_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    open(folder.path()).open_watches(&[(WATCHED, Epoch(12))]).unwrap();
+    assert_eq!(open(folder.path()).last_seen_live(&WATCHED), None);
+    open(folder.path()).record_seen_live(&[(WATCHED, Epoch(14)), (WATCHED, Epoch(13))]).unwrap();
+    let vault = open(folder.path());
+    assert_eq!((vault.last_seen_live(&WATCHED), watched_from(&vault)), (Some(Epoch(14)), Some(12)));
+}

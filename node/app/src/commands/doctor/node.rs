@@ -28,6 +28,7 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     findings.extend(status.registry.completeness.audit.iter().map(|audit| Grade::Ok.of("audit", audit, "")));
     // The node's causes explain unready shares.
     let api::ValidatorsStatus { ready, mine, .. } = status.validators;
+    let ready = ready.saturating_sub(status.safety.held());
     findings.extend((ready > 0).then(|| Grade::Ok.of("shares", format!("{ready} of {mine} can sign"), "")));
     let all = &status.causes;
     if all.is_empty() {

@@ -6,7 +6,7 @@ const A: ValidatorIndex = ValidatorIndex(7);
 const B: ValidatorIndex = ValidatorIndex(9);
 const FROM: Option<Epoch> = Some(Epoch(12));
 const RUNNING: Candidate =
-    Candidate { index: A, activation: Epoch(0), watched_from: None, former_until: None };
+    Candidate { index: A, activation: Epoch(0), watched_from: None, former_until: None, stored_live: None };
 const NEW: Candidate = Candidate { watched_from: FROM, ..RUNNING };
 
 fn watching(candidate: Candidate) -> Doppelganger {
@@ -87,19 +87,59 @@ fn without_a_fresh_answer_about_the_end_of_the_wait_nothing_is_signed() {
     assert!(Doppelganger::default().may_sign(A, None, Epoch(12)));
     assert!(!Doppelganger::default().may_sign(A, FROM, Epoch(12)), "the vault's watch holds at once");
     let mut rule = watching(NEW);
+    rule.record_sighting(A, Sighting { epoch: Epoch(9), is_live: false, current_until: Some(Epoch(12)) });
     rule.record_sighting(A, Sighting { epoch: Epoch(10), is_live: false, current_until: Some(Epoch(13)) });
     rule.record_sighting(A, Sighting { epoch: Epoch(11), is_live: false, current_until: None });
     assert!(!rule.may_sign(A, FROM, Epoch(12)), "an epoch that is not over is not silent");
     assert_eq!([11, 12].map(|now| rule.lacks_answer(Epoch(now))), [false, true]);
-    assert_eq!([10, 11].map(|epoch| rule.not_told_since(Epoch(epoch)).len()), [0, 1]);
     tell(&mut rule, 11, false);
-    assert_eq!([11, 12, 13, 14].map(|now| rule.may_sign(A, FROM, Epoch(now))), [false, true, true, false]);
+    assert_eq!([11, 12, 13].map(|now| rule.may_sign(A, FROM, Epoch(now))), [false, true, false]);
     assert!(!rule.lacks_answer(Epoch(12)));
+}
+
+#[test]
+fn an_epoch_that_nobody_told_about_is_not_silent_and_the_chain_is_asked() {
+    let mut rule = watching(NEW);
+    let lacking = |rule: &Doppelganger, epoch, now| rule.lacking(Epoch(epoch), Epoch(now)).len();
+    assert_eq!([lacking(&rule, 9, 12), lacking(&rule, 10, 11), lacking(&rule, 10, 12)], [0, 0, 1]);
+    tell(&mut rule, 13, false);
+    assert!(!rule.may_sign(A, FROM, Epoch(14)));
+    assert_eq!([12, 13].map(|epoch| lacking(&rule, epoch, 14)), [1, 0]);
+    tell(&mut rule, 12, false);
+    assert!(rule.may_sign(A, FROM, Epoch(14)) && lacking(&rule, 12, 14) == 0);
+}
+
+#[test]
+fn a_stored_sighting_outweighs_beacon_nodes_that_have_forgotten_it() {
+    let stored = Candidate { stored_live: Some(Epoch(12)), ..NEW };
+    assert_eq!(first_signature(watching(stored), stored, &[]), Some(15));
+    let mut rule = watching(stored);
+    assert_eq!(rule.unstored_sighting(&stored), None);
+    tell(&mut rule, 13, true);
+    assert_eq!([stored, RUNNING].map(|it| rule.unstored_sighting(&it)), [Some(Epoch(13)), None]);
+}
+
+#[test]
+fn answers_by_a_clock_that_was_ahead_are_dropped_and_so_are_old_ones() {
+    let mut rule = watching(NEW);
+    [5, 6, 10, 11].into_iter().for_each(|epoch| tell(&mut rule, epoch, false));
+    rule.update(Epoch(10), &[NEW]);
+    assert!(rule.validators[&A].told.keys().eq(&[Epoch(6), Epoch(10)]));
+}
+
+#[test]
+fn a_doubt_takes_back_silence_and_no_sighting() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 10, true);
+    tell(&mut rule, 11, false);
+    [10, 11].into_iter().for_each(|epoch| rule.record_doubt(A, Epoch(epoch)));
+    assert!(rule.validators[&A].told.keys().eq(&[Epoch(10)]));
 }
 
 #[test]
 fn a_sighting_counts_at_once_and_no_later_answer_takes_it_back() {
     let mut rule = watching(NEW);
+    tell(&mut rule, 10, false);
     tell(&mut rule, 11, false);
     rule.record_sighting(A, Sighting { epoch: Epoch(12), is_live: true, current_until: None });
     assert!(!rule.may_sign(A, FROM, Epoch(12)) && !rule.lacks_answer(Epoch(13)));
@@ -134,6 +174,7 @@ fn a_quorum_within_the_pause_explains_its_epoch_and_closes_no_watch() {
 #[test]
 fn an_operator_that_overlooked_the_second_signer_once_stops_again() {
     let mut rule = watching(NEW);
+    tell(&mut rule, 10, false);
     tell(&mut rule, 11, false);
     let signs = [12, 13, 14].map(|now| {
         let may_sign = rule.may_sign(A, FROM, Epoch(now));
@@ -153,6 +194,7 @@ fn the_wait_is_no_news_and_only_a_certain_second_signer_pages() {
         rule.update(Epoch(now), &[NEW, Candidate { index: B, ..RUNNING }]);
         let status = rule.status(Epoch(now));
         assert_eq!(rule.liveness_if_withheld(A, Epoch(now)), status.map(|_| true));
+        rule.record_withheld(A, Epoch(now + 1));
         seen.push(status);
     }
     let live = DoppelgangerStatus { watched: 1, alive: 1, ..DoppelgangerStatus::default() };
@@ -161,12 +203,17 @@ fn the_wait_is_no_news_and_only_a_certain_second_signer_pages() {
 }
 
 #[test]
-fn a_sighting_from_before_this_node_could_hear_the_committee_pages_nobody() {
+fn only_a_node_that_would_have_heard_its_committee_pages() {
     let mut rule = watching(NEW);
-    tell(&mut rule, 11, true);
-    assert_eq!(rule.status(Epoch(13)).unwrap().elsewhere, 0);
+    let pages = |rule: &Doppelganger, now| rule.status(Epoch(now)).unwrap().elsewhere;
+    rule.record_withheld(A, Epoch(10));
     tell(&mut rule, 12, true);
-    assert_eq!([12, 13].map(|now| rule.status(Epoch(now)).unwrap().elsewhere), [0, 1]);
+    assert_eq!(pages(&rule, 14), 0, "it has no peers");
+    rule.record_withheld(A, Epoch(13));
+    assert_eq!(pages(&rule, 14), 0, "that sighting is from before");
+    tell(&mut rule, 13, true);
+    rule.record_withheld(A, Epoch(14));
+    assert_eq!([13, 14].map(|now| pages(&rule, now)), [0, 1]);
 }
 
 #[test]
@@ -199,6 +246,7 @@ fn with_the_setting_every_start_is_checked() {
 #[test]
 fn the_check_of_a_start_ends_for_good_by_silence_or_by_a_quorum() {
     let mut silent = started(&[RUNNING]);
+    tell(&mut silent, 10, false);
     tell(&mut silent, 11, false);
     silent.update(Epoch(12), &[RUNNING]);
     let mut heard = started(&[RUNNING]);

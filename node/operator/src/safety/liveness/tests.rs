@@ -30,6 +30,7 @@ impl World {
             beacon: monitors.beacon,
             statuses: monitors.statuses,
             directory: monitors.directory,
+            duty_cache: Arc::default(),
             freshness: monitors.freshness,
             vault: Arc::new(vault),
             rule: DoppelgangerHandle::default(),
@@ -69,6 +70,7 @@ async fn the_answer_is_there_when_the_wait_ends() {
         world.watch.look(Slot(slot), is_late).await;
         assert_eq!(world.may_sign(4), may_sign, "slot {slot}");
     }
+    assert!(world.node.seen(PATH_REWARDS).is_empty());
 }
 
 #[tokio::test]
@@ -81,6 +83,7 @@ async fn a_live_validator_is_held_and_told_of_once_an_epoch() {
         assert!(!world.may_sign(3));
         assert_eq!((world.node.seen(PATH_LIVENESS).len(), log.count("validator is live")), (2, 2));
     }
+    assert_eq!(world.watch.vault.last_seen_live(&world.key), Some(Epoch(3)));
 }
 
 #[tokio::test]
@@ -95,6 +98,7 @@ async fn without_liveness_the_chain_tells_an_epoch_later() {
         world.say_reward(reward);
         world.watch.look(Slot(100), true).await;
         assert_eq!((world.may_sign(3), world.may_sign(4)), (may_sign, may_sign));
+        assert!(world.watch.rule.lock().status(Epoch(3)).is_none_or(|status| !status.is_unanswered));
         assert_eq!(log.count("no beacon node reports validator liveness"), 1);
     }
 }

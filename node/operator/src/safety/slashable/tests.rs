@@ -100,6 +100,7 @@ fn after_the_pause_a_silent_validator_resumes_and_a_live_one_stays_held() {
     for (is_live, verdict) in [(false, None), (true, Some(WithholdReason::Doppelganger))] {
         let world = World::new();
         world.guards.vault.pause_owner(OWNER, SLASHED, Some(world.now));
+        world.tell(world.now.saturating_sub(2), false);
         world.tell(world.now.saturating_sub(1), is_live);
         assert_eq!(world.verdicts(), [verdict; 2]);
     }
@@ -109,6 +110,7 @@ fn after_the_pause_a_silent_validator_resumes_and_a_live_one_stays_held() {
 fn our_own_signature_is_no_second_signer() {
     let world = World::new();
     world.guards.vault.pause_owner(OWNER, SLASHED, Some(world.now));
+    world.tell(world.now.saturating_sub(2), false);
     world.tell(world.now.saturating_sub(1), false);
     assert_eq!(world.verdicts(), [None; 2]);
     world.tell(world.now, true);
