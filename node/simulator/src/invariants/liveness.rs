@@ -1,10 +1,13 @@
 //! Every duty completes that the protocol can complete: after the faults, and during those of a minority.
 
+use std::ops::Range;
+
 use types::{OperatorId, Round};
 
 use super::{Invariant, require};
 use crate::scenario::{
-    Choice, Client, Committee, Duty, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, TAKEOVER,
+    Choice, Client, Committee, Duty, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SLOTS_PER_EPOCH, SPARE,
+    Scenario, TAKEOVER,
 };
 use crate::world::World;
 use crate::world::submissions::NO_SLOT;
@@ -166,12 +169,16 @@ fn is_overtaken(world: &World, duty: &Duty) -> bool {
 fn outages_end(world: &World, duty: &Duty) -> Option<u64> {
     let scenario = &world.scenario;
     let (mut losses_end, mut delays_end) = (scenario.links.lossless_from() * SLOT_MS, 0);
+    // An outage that outlasts the duties that were fetched ahead leaves no attestation in flight.
+    let into_epoch = scenario.slot(duty.slot).0 % SLOTS_PER_EPOCH;
+    let fetched_ms = duty.slot.saturating_sub(into_epoch + SLOTS_PER_EPOCH / 2 - 1) * SLOT_MS;
+    let hides_duty = |ms: &Range<u64>| ms.start < fetched_ms && ms.end + SLOT_MS > duty.slot * SLOT_MS;
     for Incident { fault, ms, .. } in &scenario.incidents {
         if matches!(fault, Fault::Partition | Fault::Mute | Fault::Deaf | Fault::CommitsLost) {
             losses_end = losses_end.max(ms.end);
         } else if *fault == Fault::Stall {
             delays_end = delays_end.max(ms.end);
-        } else if *fault == Fault::BeaconFailing {
+        } else if *fault == Fault::BeaconFailing && !hides_duty(ms) {
             delays_end = delays_end.max(ms.end + BEACON_RETRY_MS);
         } else {
             return None;

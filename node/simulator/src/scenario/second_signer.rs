@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use types::Epoch;
 
 use super::{
-    Chain, Change, Choice, Client, Committee, Duty, Fault, Incident, Kind, NEXT_EPOCH, SLOT_MS,
+    Chain, Change, Choice, Client, Committee, Duty, EQUIPPED, Fault, Incident, Kind, NEXT_EPOCH, SLOT_MS,
     SLOTS_PER_EPOCH, Scenario, Setup,
 };
 use crate::dice::Dice;
@@ -58,35 +58,29 @@ impl Scenario {
         // The occasion is in epoch 1. The other client may stop in that epoch, later, or never.
         let last = if is_honest { 0 } else { dice.pick(&[1, 2, 3, 4, 4, 40, 40, 40]) };
         let mut epochs: Vec<_> = (1..=last).collect();
-        let mut without_liveness = Vec::new();
-        match dice.below(8) {
-            // A client misses an attestation now and then.
-            0 | 1 => {
-                let missed = 2 + dice.below(3) + u64::from(occasion == Occasion::Slashing) * 2;
-                epochs.retain(|epoch| *epoch != missed);
-            }
-            2 => {
-                let count = 1 + dice.below(self.size);
-                without_liveness = dice.some(count, 1..=self.size);
-            }
-            3 | 4 => self.disturb_the_watch(dice, slot),
-            5 if is_honest => {
-                self.traitors.clear();
-                self.setups = (2..=self.size)
-                    .map(|operator| Setup { operator, client: Client::Go, ..Setup::default() })
-                    .collect();
-            }
-            5 => {
-                self.choose(Choice::Standby);
-                self.traitors.retain(|traitor| traitor.operator != super::EQUIPPED);
-                let start = (slot + dice.below(3 * SLOTS_PER_EPOCH)) * SLOT_MS;
-                self.suffer(
-                    Fault::Crash { events: 0 },
-                    &[super::EQUIPPED],
-                    start..start + SLOTS_PER_EPOCH * SLOT_MS,
-                );
-            }
-            _ => {}
+        // A client misses an attestation now and then.
+        if dice.one_in(3) {
+            let missed = 2 + dice.below(3) + u64::from(occasion == Occasion::Slashing) * 2;
+            epochs.retain(|epoch| *epoch != missed);
+        }
+        let count = if dice.one_in(6) { 1 + dice.below(self.size) } else { 0 };
+        let without_liveness = dice.some(count, 1..=self.size);
+        if dice.one_in(3) {
+            self.disturb_the_watch(dice, slot);
+        }
+        if dice.one_in(6) {
+            // A quorum of Go nodes would sign beside the other client.
+            let quorum = Committee::first(self.size).quorum() as u64;
+            let first_go = if is_honest { 2 } else { self.size + 2 - quorum };
+            self.traitors.clear();
+            self.setups = (first_go..=self.size)
+                .map(|operator| Setup { operator, client: Client::Go, ..Setup::default() })
+                .collect();
+        } else if dice.one_in(8) {
+            self.choose(Choice::Standby);
+            self.traitors.retain(|traitor| traitor.operator != EQUIPPED);
+            let start = (slot + dice.below(3 * SLOTS_PER_EPOCH)) * SLOT_MS;
+            self.suffer(Fault::Crash { events: 0 }, &[EQUIPPED], start..start + SLOTS_PER_EPOCH * SLOT_MS);
         }
         self.second_signer = Some(SecondSigner { occasion, slot, epochs, without_liveness });
         if dice.one_in(2) {
@@ -101,6 +95,7 @@ impl Scenario {
             crash,
             crash,
             Fault::BeaconFailing,
+            Fault::BeaconRestart,
             Fault::BeaconLate,
             Fault::RegistryStalled,
             Fault::DiskFailing,
@@ -142,17 +137,22 @@ impl Scenario {
         self.epoch_of(heard).saturating_add(3)
     }
 
+    /// Where a beacon node knows no liveness, or has forgotten it, the chain tells an epoch later, and only
+    /// once that has begun.
+    fn lag(&self, it: &SecondSigner) -> u64 {
+        let forgets = self.any_incident(|fault| fault == Fault::BeaconRestart);
+        if forgets || !it.without_liveness.is_empty() { 2 } else { 0 }
+    }
+
     /// Whether the rule may hold a duty: in the pause after a slashing, and for two epochs after the other client's last signature.
     pub fn may_await_silence(&self, duty: &Duty) -> bool {
         let Some(it) = &self.second_signer else { return false };
         let last = it.epochs.iter().max().filter(|_| duty.validator == RUN_TWICE);
         let silent = last.map_or(Epoch(0), |last| Epoch(self.epoch + last + 3));
-        // The chain tells an epoch later, and only once that has begun.
-        let lag = if it.without_liveness.is_empty() { 0 } else { 2 };
         let is_watched = it.occasion == Occasion::Slashing || duty.validator == RUN_TWICE;
         is_watched
             && duty.slot + HEARING_SLOTS >= it.slot
-            && self.epoch_of(duty.slot) < self.end_of_wait(it).max(silent).saturating_add(lag)
+            && self.epoch_of(duty.slot) < self.end_of_wait(it).max(silent).saturating_add(self.lag(it))
     }
 
     /// Whether a guard that protects against other signers may hold a duty.
@@ -164,8 +164,7 @@ impl Scenario {
     pub(super) fn end_of_watch(&self) -> u64 {
         let Some(it) = &self.second_signer else { return 0 };
         let stops = it.epochs.iter().max().filter(|last| **last <= 4).map_or(0, |last| last + 3);
-        let lag = if it.without_liveness.is_empty() { 0 } else { 2 };
-        let last = (self.end_of_wait(it).0 - self.epoch).max(stops) + lag;
+        let last = (self.end_of_wait(it).0 - self.epoch).max(stops) + self.lag(it);
         NEXT_EPOCH + last * SLOTS_PER_EPOCH
     }
 }

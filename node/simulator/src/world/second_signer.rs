@@ -9,7 +9,7 @@ use crate::executor::{draw, now, sleep_until};
 use crate::keys::Key;
 use crate::product::operator::{SlotClock, end_of_pause};
 use crate::product::vault::Vault;
-use crate::scenario::{HEARING_SLOTS, Kind, Occasion, SLOT_MS, VALIDATORS};
+use crate::scenario::{Fault, HEARING_SLOTS, Kind, Occasion, SLOT_MS, VALIDATORS};
 
 /// The other client's attestation is out so far into its slot.
 const ATTESTED_MS: u64 = 4_500;
@@ -33,7 +33,7 @@ impl World {
         duty.map_or(self.rules.network.first_slot(epoch), |duty| duty.slot)
     }
 
-    /// A beacon node knows this and the last epoch, if it tracks liveness.
+    /// A beacon node knows this and the last epoch, if it tracks liveness. Those in which it restarted, it does not tell about.
     pub fn liveness(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Option<Vec<(ValidatorIndex, bool)>> {
         let now = self.scenario.epoch_of(now_slot());
         let is_untracked = self
@@ -42,7 +42,11 @@ impl World {
             .as_ref()
             .is_some_and(|it| it.without_liveness.contains(&self.operator()));
         let kinds = [Kind::Attestation, Kind::Aggregate, Kind::Block];
-        (!is_untracked && epoch <= now && now <= epoch.next())
+        let restarts = self.scenario.incidents.iter().filter(|one| one.fault == Fault::BeaconRestart);
+        let mut back =
+            restarts.filter(|one| one.operators.contains(&self.operator()) && one.ms.end <= now_ms());
+        let has_forgotten = back.any(|one| epoch <= self.scenario.epoch_of(one.ms.end / SLOT_MS));
+        (!is_untracked && !has_forgotten && epoch <= now && now <= epoch.next())
             .then(|| of.iter().map(|index| (*index, self.is_live(index.0, epoch, &kinds))).collect())
     }
 
