@@ -46,7 +46,9 @@ test("every scenario is a step, and runs the packaged program", () => {
 });
 
 test("the simulator's parts are the seeds of its published results, and what else is too slow for CI runs here", () => {
-  const bounds = commands.flatMap((command) => /--seeds (\d+)\.\.(\d+) --keep-going/.exec(command)?.slice(1) ?? []);
+  const [secondSigner] = /--seeds \S+ --keep-going/.exec(named("second-signer").command.join(" "));
+  assert.ok(read("node/simulator/RESULTS.md").includes(secondSigner));
+  const bounds = commands.filter((command) => !command.includes(secondSigner)).flatMap((command) => /--seeds (\d+)\.\.(\d+) --keep-going/.exec(command)?.slice(1) ?? []);
   assert.ok(bounds.slice(1, -1).every((bound, at, inner) => bound === inner[at ^ 1]), bounds.join());
   assert.ok(read("node/simulator/RESULTS.md").includes(`--seeds ${bounds[0]}..${bounds.at(-1)} --keep-going`));
   for (const words of ["fuzz", "fuzz-go 60", "go-peers check", "simulate --defects", "properties", "models", "mutants", "constant-time", "arm64 vectors"]) assert.ok(commands.includes(`scripts/${words}`), words);
