@@ -31,7 +31,7 @@ fn registered() -> (Chain, BeaconChain, String) {
 }
 
 /// Writes deposit data for the first validator, and returns the arguments that name them.
-fn deposit_data(chain: &Chain, kind: u8, to: Address, ether: u64) -> String {
+pub(super) fn deposit_data(chain: &Chain, kind: u8, to: Address, ether: u64) -> String {
     let (withdrawal_credentials, amount) = (credentials(kind, to), ether * ETHER);
     let terms = dkg::terms::Terms {
         fork: beacon_chain::FORK_VERSION,

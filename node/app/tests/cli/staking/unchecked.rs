@@ -230,3 +230,36 @@ fn a_top_up_for_days_that_nobody_can_count_does_not_end_well() {
         assert_eq!(listed["clusters"][0]["is_upper_bound"], is_upper_bound);
     }
 }
+
+#[test]
+fn a_ceremony_may_leave_a_removed_operator_but_not_keep_it() {
+    let chain = Chain::start(&[]);
+    chain.ok("operator remove --id 4 --signer-key-file operator");
+    let listed = OPERATORS[..5].iter().map(
+        |one| json!({ "id": one.id, "public_key": one.text, "ip": format!("https://127.0.0.1:{}", one.id) }),
+    );
+    chain.place.write("operators", &json!(Vec::from_iter(listed)).to_string(), 0o600);
+    let proof = dkg::proof::Proof {
+        validator: key(0),
+        encrypted_share: types::ByteList::default(),
+        share_key: key(1),
+        owner: OWNER,
+    };
+    let unsigned = dkg::proof::SignedProof { proof, signature: [0; 256] };
+    chain.place.write("proofs", &json!(vec![unsigned; 4]).to_string(), 0o600);
+    let reshare = format!(
+        "dkg reshare --operators 1,2,3,4 --operators-file operators --proofs proofs --owner {OWNER} --withdrawal {OWNER} --fork-version 0x00000001 --out made"
+    );
+    let told = |new: &str| chain.run(&format!("{reshare} --new-operators {new}")).stdout;
+    assert!(told("2,3,4,5").contains("operator 4 was removed"), "{}", told("2,3,4,5"));
+    // It gets as far as the proofs, which nobody has signed.
+    assert!(told("1,2,3,5").contains("proof"), "{}", told("1,2,3,5"));
+}
+
+#[test]
+fn deposits_do_not_tell_the_balance_of_a_validator_that_has_been_running() {
+    let world = World::registered();
+    super::stake::deposit_data(&world.chain, 2, OWNER, 32);
+    let withdraw = format!("cluster withdraw {CLUSTER} --keep-days 60 --deposit-data deposits");
+    world.refuses(1, &withdraw, &["cannot check the runway", SHORT]);
+}
