@@ -155,9 +155,40 @@ impl Scenario {
             && self.epoch_of(duty.slot) < self.end_of_wait(it).max(silent).saturating_add(self.lag(it))
     }
 
+    /// Former operators that have not seen the removal on their branch are a second signer, and hold the new
+    /// ones for two epochs after their last duty.
+    fn may_await_former_operators(&self, duty: &Duty) -> bool {
+        let Some(split) = &self.chain.split else { return false };
+        let Some([removed, _]) = self.handover(duty.validator, duty.slot, duty.slot) else { return false };
+        let is_theirs = |it: &&Duty| {
+            it.validator == duty.validator
+                && matches!(it.kind, Kind::Attestation | Kind::Block)
+                && (removed..=split.slots.end.min(duty.slot)).contains(&it.slot)
+        };
+        let is_recent = |it: &Duty| self.epoch_of(duty.slot) <= self.epoch_of(it.slot).saturating_add(2);
+        self.any_incident(|fault| fault == Fault::LosingBranch)
+            && self.duties.iter().filter(is_theirs).any(is_recent)
+    }
+
+    /// A node that is restored in the wait after a registration with the same operators has forgotten that it
+    /// signed itself. That costs one epoch, as the threat model says.
+    fn may_await_itself(&self, duty: &Duty) -> bool {
+        let Some(change) = self.last_change(duty.validator, duty.slot) else { return false };
+        let registered = self.epoch_of(change.slot);
+        let is_in_the_wait = |one: &Incident| {
+            (registered..=registered.next()).contains(&self.epoch_of(one.ms.start / SLOT_MS))
+        };
+        self.handover(duty.validator, duty.slot, duty.slot).is_none()
+            && self.epoch_of(duty.slot) == registered.saturating_add(2)
+            && self.incidents.iter().any(|one| one.fault == Fault::Restore && is_in_the_wait(one))
+    }
+
     /// Whether a guard that protects against other signers may hold a duty.
     pub fn may_be_held(&self, duty: &Duty) -> bool {
-        self.may_await_handover(duty) || self.may_await_silence(duty)
+        self.may_await_handover(duty)
+            || self.may_await_silence(duty)
+            || self.may_await_former_operators(duty)
+            || self.may_await_itself(duty)
     }
 
     /// The slot until which the history must go on to show that validators resume, or that one stays held.
