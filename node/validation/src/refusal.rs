@@ -152,7 +152,7 @@ refusals! {
             gloas "the same; payload attester: it does not vote on the payload of the slot; proposer preferences: it does not propose in the slot; both pass while the duties are not known";
     EarlySlot, "message was sent before slot starts":
         53 "received more than 1.05 s before the slot",
-        69 "as 53" gloas "as 53; proposer preferences: before the epoch that precedes the slot's";
+        69 "as 53" gloas "as 53; proposer preferences: more than 1.05 s before the epoch that precedes the slot's";
     LateSlot, "current time is above duty's start +34(committee and aggregator) or +3(else) slots":
         54 "received more than 3.05 s after slot + 34 (committee, aggregator) or slot + 3 (proposer, sync committee contribution)"
             boole "received more than 3.05 s after slot + 34 (committee, aggregator committee) or slot + 3 (proposer)",

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::roles::EARLY_MILLIS;
 use super::{BeaconSpec, NetworkRules, Opening, RoleRules, RoundEnd, RulesError};
 use crate::beacon::BeaconFork;
 use crate::ids::{Epoch, Round, Slot};
@@ -119,7 +120,7 @@ impl ChainRules {
             Opening::BeforeSlot(millis) => self.slot_start_millis(slot).saturating_sub(millis),
             Opening::EpochBefore => {
                 let before = Epoch(self.network.epoch_of(slot).get().saturating_sub(1));
-                self.slot_start_millis(self.network.first_slot(before))
+                self.slot_start_millis(self.network.first_slot(before)).saturating_sub(EARLY_MILLIS)
             }
         };
         let latest = rules.ttl_slots.map(|ttl| {
@@ -196,7 +197,7 @@ mod tests {
         let votes = window(RunnerRole::PayloadAttester);
         assert_eq!((votes.earliest, votes.latest), (start - 1_050, Some(start + 39_050)));
         let preferences = window(RunnerRole::ProposerPreferences);
-        assert_eq!(preferences.earliest, chain.slot_start_millis(Slot(first.get() - 32)));
+        assert_eq!(preferences.earliest, chain.slot_start_millis(Slot(first.get() - 32)) - 1_050);
         assert_eq!(preferences.latest, Some(start + 27_050));
     }
 

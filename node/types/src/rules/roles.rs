@@ -23,7 +23,7 @@ pub enum RoundBase {
 pub enum Opening {
     /// Milliseconds before the slot: clocks differ, and an operator may be ready early.
     BeforeSlot(u64),
-    /// From the start of the epoch before that of the slot.
+    /// From the start of the epoch before that of the slot, less the usual margin for clocks.
     EpochBefore,
 }
 
@@ -47,7 +47,7 @@ const LATE_SLOT_ALLOWANCE: u64 = 2;
 
 /// How early a message may arrive (`ssv message/validation/const.go`, from 2.5.0 on). Partial signatures are
 /// sent once, as the slot begins by their sender's clock.
-const EARLY_MILLIS: u64 = 1_050;
+pub(super) const EARLY_MILLIS: u64 = 1_050;
 
 impl NetworkRules {
     /// The rules of a role, or `None` where the forks do not have it.

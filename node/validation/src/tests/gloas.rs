@@ -270,7 +270,7 @@ fn rules_69_and_70_when_a_message_is_of_use() {
         let windows = [
             (world.prepare_at(slot), start(slot) - 1_050, start(slot) + 411_050),
             (vote, start(slot) - 1_050, start(slot) + 39_050),
-            (wish, start(epoch_before), start(slot) + 27_050),
+            (wish, start(epoch_before) - 1_050, start(slot) + 27_050),
         ];
         for (draft, earliest, latest) in windows {
             let at = |millis| world.refusal(&draft.clone().received_at(millis));
