@@ -4,6 +4,8 @@
 //! set proxy variables globally, and such a proxy cannot reach a local beacon node. Only [`proxy_for`]
 //! enables a proxy, for third-party servers.
 
+mod pool;
+
 use std::error::Error;
 use std::time::Duration;
 
@@ -11,6 +13,7 @@ use reqwest::{ClientBuilder, Response, redirect};
 use rustls::ClientConfig;
 use url::{Host, Url};
 
+pub use self::pool::Pool;
 use crate::{Unusable, tls};
 
 /// Upper limit on a `Retry-After` delay.

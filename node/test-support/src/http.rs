@@ -1,6 +1,6 @@
 //! Servers on free ports of this machine. They end with the runtime that started them.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use axum::Router;
 use rustls::pki_types::pem::PemObject;
@@ -49,4 +49,42 @@ pub async fn secured(url: &str) -> String {
         }
     });
     url
+}
+
+/// An address that acts as a host name does: new connections go where it points, and open ones stay.
+pub struct Name {
+    /// The address, with the scheme of the first server.
+    pub url: String,
+    target: Arc<Mutex<String>>,
+}
+
+impl Name {
+    /// A name for the server at `url`.
+    pub async fn of(url: &str) -> Self {
+        let (scheme, address) = url.split_once("://").unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("{scheme}://{}", listener.local_addr().unwrap());
+        let target = Arc::new(Mutex::new(address.to_owned()));
+        let name = Self { url, target: Arc::clone(&target) };
+        tokio::spawn(async move {
+            while let Ok((mut client, _)) = listener.accept().await {
+                let address = target.lock().unwrap().clone();
+                tokio::spawn(async move {
+                    tokio::io::copy_bidirectional(&mut client, &mut TcpStream::connect(address).await?).await
+                });
+            }
+        });
+        name
+    }
+
+    /// Points the name at the server at `url`.
+    pub fn point_at(&self, url: &str) {
+        url.split_once("://").unwrap().1.clone_into(&mut self.target.lock().unwrap());
+    }
+}
+
+/// Serves this status to every request; returns the URL.
+pub async fn answering(status: u16) -> String {
+    let status = axum::http::StatusCode::from_u16(status).unwrap();
+    serve(Router::new().fallback(async move |_: axum::body::Bytes| (status, "{}"))).await
 }
