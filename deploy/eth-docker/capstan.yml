@@ -1,11 +1,11 @@
-# Capstan in eth-docker, in place of ssv.yml or anchor.yml. Never list it beside one of them: they share the key. See INSTALLERS.md in the manual.
+# Capstan in eth-docker, as one of its CUSTOM_FILES. It takes over the Go node's service, so the two cannot run at once. See INSTALLERS.md in the manual.
 services:
-  # CapstanDown looks for this name in the job of the metrics.
-  capstan:
+  ssv-node:
     image: ${CAPSTAN_IMAGE:-localhost/capstan:latest}
     pull_policy: never
     user: 12000:12000
     restart: unless-stopped
+    entrypoint: !reset null
     # After exit code 3 the container waits, unhealthy, until a person recreates it.
     command: [run, --halt-file, /tmp/halted, --wait-while-halted]
     stop_grace_period: 40s
@@ -13,13 +13,14 @@ services:
     security_opt: ["no-new-privileges:true"]
     # A core dump would hold the operator key and the shares.
     ulimits: { nofile: 65536, core: 0 }
-    volumes:
+    volumes: !override
       - ./ssv-config:/config:ro
       - capstan-data:/var/lib/capstan
-    ports:
+    ports: !override
       - ${HOST_IP:-}:${SSV_P2P_PORT}:${SSV_P2P_PORT}/tcp
       - ${HOST_IP:-}:${SSV_P2P_PORT_UDP}:${SSV_P2P_PORT_UDP}/udp
-    environment:
+      - 127.0.0.1:16000:16000
+    environment: !override
       CAPSTAN__NETWORK__NAME: ${NETWORK}
       CAPSTAN__BEACON__URLS: ${CL_NODE}
       CAPSTAN__EXECUTION__URLS: ${EL_RPC_NODE}
@@ -33,8 +34,9 @@ services:
       CAPSTAN__PROPOSALS__GRAFFITI: ${GRAFFITI:-capstan}
       CAPSTAN__SAFETY__DOPPELGANGER: ${DOPPELGANGER:-false}
       CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
+      CAPSTAN__API__LISTEN: 0.0.0.0
       # The name by which the other containers call it.
-      CAPSTAN__API__ALLOWED_HOSTS: capstan
+      CAPSTAN__API__ALLOWED_HOSTS: ssv-node
       CAPSTAN__METRICS__LISTEN: 0.0.0.0
       CAPSTAN__METRICS__PORT: "15000"
     logging:
@@ -47,9 +49,18 @@ services:
       metrics.scrape: "true"
       metrics.path: /metrics
       metrics.port: "15000"
-      metrics.instance: capstan
+      metrics.instance: ssv-node
+      # CapstanDown looks for this name in the job of the metrics.
+      metrics.job: capstan
       metrics.network: ${NETWORK}
       logs.collect: "true"
+
+  # Anchor has the same key, so it must not run either, whichever client `./ethd config` was given.
+  anchor:
+    image: ${CAPSTAN_IMAGE:-localhost/capstan:latest}
+    pull_policy: never
+    build: !reset null
+    scale: 0
 
 volumes:
   capstan-data:

@@ -12,7 +12,7 @@ import { assignValidators } from "../../network/setup/validators.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
-/** @typedef {{ user: string, command: string[], environment: Record<string, string>, volumes: { type: string, source: string, target: string }[] }} Service */
+/** @typedef {{ user: string, entrypoint?: string[] | null, command: string[], environment: Record<string, string>, volumes: { type: string, source: string, target: string }[] }} Service */
 
 /** Nobody signs for these until they are assigned to the newcomer. */
 const ASSIGNED = range({ first: 16, last: 39 });
@@ -60,8 +60,11 @@ async function render(net, folder) {
   cpSync(path.join(layout.operatorDir(MOVER), "operator.pass"), at("ssv-config/password.pass"));
   cpSync(layout.networkFile, at("ssv-config/network.toml"));
   await run("chown", "12000:12000", at("ssv-config/encrypted_private_key.json"), at("ssv-config/password.pass"));
-  const variables = { COMPOSE_FILE: "capstan.yml:custom.yml", NETWORK: "", CL_NODE: layout.beaconUrl, EL_RPC_NODE: layout.executionUrl, SSV_P2P_PORT: tcp, SSV_P2P_PORT_UDP: udp, MEV_BUILD_FACTOR: 100 };
+  const variables = { COMPOSE_FILE: "ssv.yml:capstan.yml:custom.yml", NETWORK: "", CL_NODE: layout.beaconUrl, EL_RPC_NODE: layout.executionUrl, SSV_P2P_PORT: tcp, SSV_P2P_PORT_UDP: udp, MEV_BUILD_FACTOR: 100 };
   writeFileSync(at(".env"), Object.entries(variables).map(([name, value]) => `${name}=${value}\n`).join(""));
+  // The old node's service, as far as Capstan must undo it.
+  const old = { image: "old-node", entrypoint: ["/bin/sh", "-c"], command: ["exit 1"], environment: ["CONFIG_PATH=/config/config.yaml"], volumes: ["./old-data:/tmp"] };
+  writeFileSync(at("ssv.yml"), JSON.stringify({ services: { "ssv-node": old } }));
   // What only a local network needs.
   const environment = {
     CAPSTAN__NETWORK__FILE: "/config/network.toml",
@@ -69,10 +72,11 @@ async function render(net, folder) {
     CAPSTAN__P2P__LISTEN: "127.0.0.1",
     CAPSTAN__METRICS__LISTEN: "127.0.0.1",
     CAPSTAN__METRICS__PORT: String(dkg),
+    CAPSTAN__API__LISTEN: "127.0.0.1",
     CAPSTAN__API__PORT: String(api),
   };
-  writeFileSync(at("custom.yml"), JSON.stringify({ services: { capstan: { environment } } }));
-  return JSON.parse(await run("env", "--chdir", folder, ...compose(), "config", "--format", "json")).services.capstan;
+  writeFileSync(at("custom.yml"), JSON.stringify({ services: { "ssv-node": { environment } } }));
+  return JSON.parse(await run("env", "--chdir", folder, ...compose(), "config", "--format", "json")).services["ssv-node"];
 }
 
 /**
@@ -84,6 +88,8 @@ async function runInEthDocker(net, archive) {
   report.section("the image, as capstan.yml runs it");
   const [folder, volume] = ["image", "volume"].map((name) => layout.path("install", name));
   const [image, service] = [await unpack(archive, folder), await render(net, layout.path("install", "eth-docker"))];
+  const isTakenOver = !service.entrypoint && !("CONFIG_PATH" in service.environment) && !service.volumes.some(({ target }) => target === "/tmp");
+  report.check("nothing is left of the old node's service", isTakenOver, JSON.stringify(service.command));
   // A new volume begins as a copy of the image's folder, with its owner and mode.
   await run("cp", "--archive", path.join(folder, "root/var/lib/capstan"), volume);
   const mounts = Object.fromEntries(service.volumes.map(({ type, source, target }) => [target, type === "volume" ? volume : source]));
