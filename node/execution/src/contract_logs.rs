@@ -220,7 +220,7 @@ impl ContractLogs {
             )));
         }
         let (syncing, head) = (client.syncing().await?, client.head().await?);
-        if syncing.lags(&head, &self.rules) {
+        if let Some(syncing) = syncing.lag(&head, &self.rules) {
             return Err(CallError::Lost(format!("it is {syncing}")));
         }
         Ok(head)

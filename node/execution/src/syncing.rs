@@ -2,7 +2,7 @@
 //!
 //! Reth reports no distance however far behind it is, nor does Geth with an empty database. Geth and
 //! Nethermind respond the same at the head, for hours, while they index transactions or fetch old receipts.
-//! The age of the head tells these apart.
+//! The age of the head tells these apart. Outside a running download, a new client reports no sync at all.
 
 use std::fmt;
 
@@ -17,6 +17,8 @@ use crate::{CallError, Client, Header};
 
 /// A client that reports syncing is believed if its head is over this many slots old.
 const OLD_SLOTS: u64 = 8;
+/// A local chain may have its contract in block 0, and stay there for a while. No chain does so for a day.
+const OLD_GENESIS_SECONDS: u64 = 24 * 3600;
 
 /// The reported sync state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,11 +47,20 @@ impl Syncing {
     /// Whether `head` is behind the chain's head.
     pub fn lags(self, head: &Header, rules: &NetworkRules) -> bool {
         let age = unix_seconds().saturating_sub(head.timestamp());
+        let is_empty =
+            head.number() < rules.deploy_block || (head.number() == 0 && age > OLD_GENESIS_SECONDS);
         match self {
-            Self::No => false,
+            Self::No => is_empty,
             Self::Behind(_) => true,
-            Self::Untold => head.number() == 0 || age > OLD_SLOTS.saturating_mul(rules.seconds_per_slot),
+            Self::Untold => {
+                is_empty || head.number() == 0 || age > OLD_SLOTS.saturating_mul(rules.seconds_per_slot)
+            }
         }
+    }
+
+    /// The state of a client that [lags](Self::lags), which is never [`Self::No`].
+    pub fn lag(self, head: &Header, rules: &NetworkRules) -> Option<Self> {
+        self.lags(head, rules).then_some(if self == Self::No { Self::Untold } else { self })
     }
 }
 

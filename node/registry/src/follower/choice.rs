@@ -104,7 +104,7 @@ impl Follower {
         let read = read.map_or(rules.deploy_block, |cursor| cursor.number);
         let behind = syncing.blocks();
         let lags = syncing.lags(&newest, &rules);
-        let problem = if behind > TOLERATED_BEHIND || (lags && syncing == Syncing::Untold) {
+        let problem = if behind > TOLERATED_BEHIND || (lags && (syncing == Syncing::Untold || head == 0)) {
             Some(Problem::ClientSyncing { url: name.to_string(), behind })
         } else if head < read {
             Some(Problem::ClientBehind { url: name.to_string(), head, read })

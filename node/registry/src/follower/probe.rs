@@ -26,7 +26,7 @@ pub struct Probe {
     client: Client,
     /// Its address without credentials.
     pub name: String,
-    /// Its self-reported sync status.
+    /// Its sync status: as it reports it, unless its head says otherwise.
     pub syncing: Syncing,
     /// It is behind the chain's head, so missing data proves nothing yet.
     pub lags: bool,
@@ -58,7 +58,9 @@ impl Probe {
         let began = Instant::now();
         let head = client.head().await.map_err(failed)?;
         let latency = began.elapsed();
-        let lags = syncing.lags(&head, rules);
+        let lag = syncing.lag(&head, rules);
+        let lags = lag.is_some();
+        let syncing = lag.unwrap_or(syncing);
         if !lags
             && head.number() >= rules.deploy_block
             && !client.has_code(rules.contract).await.map_err(failed)?
@@ -69,7 +71,7 @@ impl Probe {
         Ok(Self { client, name, syncing, lags, head: head.number(), head_time, gas_limit, latency })
     }
 
-    /// Tests a history client, which is not asked for its head; returns its address without credentials.
+    /// Tests a history client, which need not be at the head; returns its address without credentials.
     ///
     /// # Errors
     /// It does not answer, serves another chain, or lacks the contract's first block.
@@ -84,6 +86,11 @@ impl Probe {
             return Err(ProbeError::Failed(format!("{name}: it serves chain {found}, not {expected}")));
         }
         if !Box::pin(reading::has_history(client, first)).await.map_err(failed)? {
+            if let Ok(Self { lags: true, head, .. }) = Box::pin(Self::connect(url, rules, timeout)).await {
+                return Err(ProbeError::Failed(format!(
+                    "{name}: lacks the contract's first block, {first}, as it is still syncing, at block {head}"
+                )));
+            }
             return Err(ProbeError::Failed(format!("{name}: lacks the contract's first block, {first}")));
         }
         Ok(name)

@@ -44,6 +44,22 @@ async fn its_pruned_blocks_come_from_a_history_client(habits: Habits) {
     assert_eq!(node.registry.set().own_active().count(), 2);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_client_at_block_0_is_syncing_whatever_it_says() {
+    let backend = Backend::new(short_chain(5));
+    let hidden = backend.chain().head();
+    backend.script().hidden = hidden;
+    backend.script().code = false;
+    let server = Running::start(&backend).await;
+    let probe = Probe::connect(&server.http(), &rules(), timing().request).await.unwrap();
+    assert_eq!((probe.head, probe.lags, probe.syncing.to_string().as_str()), (0, true, "syncing"));
+    let history = Probe::history(&server.http(), &rules(), timing().request).await.unwrap_err();
+    assert!(history.to_string().contains("still syncing"), "{history}");
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 1, vec![server.http()], &Spy::new());
+    node.until(|status| matches!(status.problem, Some(Problem::ClientSyncing { .. }))).await;
+}
+
 /// With an empty database it has block 0, no contract, and no distance to tell.
 async fn it_is_waited_for_while_it_syncs_anew(habits: Habits) {
     let (backend, dir) = (Backend::of(habits, short_chain(5)), tempfile::tempdir().unwrap());

@@ -91,7 +91,7 @@ impl Rpc {
     /// Returns the client's sync status if it is known to be behind the head.
     pub(super) async fn lag(&self, rules: &NetworkRules) -> Option<Syncing> {
         let (syncing, head) = (self.client.syncing().await.ok()?, self.client.head().await.ok()?);
-        syncing.lags(&head, rules).then_some(syncing)
+        syncing.lag(&head, rules)
     }
 
     /// Whether a block is known to be in the client's chain.
@@ -176,12 +176,14 @@ mod tests {
     }
 
     async fn a_client_that_syncs_anew_is_not_blamed_on_the_network_file(habits: Habits) {
-        let (backend, rules) = (Backend::of(habits, Chain::new()), test_support::rules::mainnet());
+        let backend = Backend::of(habits, Chain::new());
+        let mut rules = test_support::rules::mainnet();
         let server = Running::start(&backend).await;
         backend.script().chain_id = rules.chain_id;
         backend.script().code = false;
-        for is_syncing in [true, false] {
-            backend.script().is_syncing = is_syncing;
+        for (says_so, deploy_block, is_syncing) in [(true, 0, true), (false, 1, true), (false, 0, false)] {
+            backend.script().is_syncing = says_so;
+            rules.deploy_block = deploy_block;
             let error = Registry::open(server.http().as_str(), &rules).await.err().unwrap();
             assert_eq!(error.to_string().contains("is syncing"), is_syncing, "{error}");
             assert_eq!(error.needs_decision(), !is_syncing);
