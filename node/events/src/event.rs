@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+use types::Address;
 
 use crate::Cursor;
 use crate::facts::Fact;
@@ -69,6 +70,10 @@ pub(crate) struct Stored {
     /// The id of the contract event with which it is reverted and restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// The owners whose committee or operator the event is about, for the filter. They may be thousands, so
+    /// readers do not get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub owners: Vec<Address>,
     pub data: Value,
 }
 
@@ -84,6 +89,7 @@ impl Stored {
             final_at: None,
             is_void: false,
             cause: None,
+            owners: Vec::new(),
             data,
         })
     }

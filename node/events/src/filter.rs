@@ -1,6 +1,7 @@
 //! Which events a reader wants.
 
 use serde_json::Value;
+use types::Address;
 
 use crate::event::Stored;
 use crate::{Invalid, TYPES};
@@ -29,7 +30,7 @@ pub struct Filter {
     types: Vec<&'static str>,
     validators: Vec<Value>,
     operators: Vec<Value>,
-    owners: Vec<Value>,
+    owners: Vec<Address>,
     pub(crate) final_only: bool,
 }
 
@@ -48,7 +49,7 @@ impl FilterText {
             operators: parse_list(&self.operators, "an operator id", |text| {
                 text.parse::<u64>().ok().map(Value::from)
             })?,
-            owners: parse_list(&self.owners, "an address (40 hex digits)", |text| parse_hex(text, 40))?,
+            owners: parse_list(&self.owners, "an address (40 hex digits)", |text| text.parse().ok())?,
             final_only: self.final_only,
         })
     }
@@ -88,20 +89,22 @@ impl Filter {
             "log.gap" | "log.test" | "registry.repaired" => true,
             kind @ ("event.reverted" | "event.restored") => {
                 (is_wanted(kind) || event.data["type"].as_str().is_some_and(is_wanted))
-                    && self.matches_subjects(&event.data["data"])
+                    && self.matches_subjects(&event.data["data"], &event.owners)
             }
             // These concern all of the node's validators, owners and operators.
             kind @ ("node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage") => is_wanted(kind),
             kind @ "duty.gap" => is_wanted(kind) || is_wanted("duty.missed"),
-            kind => is_wanted(kind) && self.matches_subjects(&event.data),
+            kind => is_wanted(kind) && self.matches_subjects(&event.data, &event.owners),
         }
     }
 
-    fn matches_subjects(&self, data: &Value) -> bool {
+    fn matches_subjects(&self, data: &Value, concerned: &[Address]) -> bool {
         let meets = |wanted: &[Value], found: &Value| wanted.is_empty() || wanted.contains(found);
         let mut operators = data["operators"].as_array().into_iter().flatten().chain([&data["operator"]]);
+        let named = data["owner"].as_str().and_then(|owner| owner.parse().ok());
+        let mut owners = concerned.iter().copied().chain(named);
         meets(&self.validators, &data["validator"])
-            && meets(&self.owners, &data["owner"])
+            && (self.owners.is_empty() || owners.any(|owner| self.owners.contains(&owner)))
             && operators.any(|operator| meets(&self.operators, operator))
     }
 }

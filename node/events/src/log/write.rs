@@ -8,6 +8,7 @@ use registry::Finalized;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use store::{Batch, JournalTable};
+use types::Address;
 
 use super::{EventLog, HEAD, Head, NETWORK};
 use crate::EventsError;
@@ -126,7 +127,18 @@ impl Transaction<'_> {
 
     /// Appends an event that happens now. Returns its id, made of its type and `parts`.
     pub(crate) fn report(&mut self, parts: impl Display, fact: &Fact) -> Result<String, EventsError> {
-        self.append_repeatable(Stored::new(self.log.id(format_args!("{}:{parts}", fact.kind())), fact)?)
+        self.report_to(&[], parts, fact)
+    }
+
+    /// As [`Self::report`], for an event that concerns these owners without naming them.
+    pub(crate) fn report_to(
+        &mut self,
+        owners: &[Address],
+        parts: impl Display,
+        fact: &Fact,
+    ) -> Result<String, EventsError> {
+        let event = Stored::new(self.log.id(format_args!("{}:{parts}", fact.kind())), fact)?;
+        self.append_repeatable(Stored { owners: owners.to_vec(), ..event })
     }
 
     /// Appends a node-local event.
@@ -147,7 +159,7 @@ impl Transaction<'_> {
             true => Stored::new(format!("{id}:reverted"), &Fact::EventReverted(revision))?,
             false => Stored::new(format!("{id}:restored"), &Fact::EventRestored(revision))?,
         };
-        self.append_repeatable(Stored { is_void, ..notice }).map(drop)
+        self.append_repeatable(Stored { is_void, owners: event.owners, ..notice }).map(drop)
     }
 
     /// The event with this id.
@@ -213,9 +225,11 @@ impl Transaction<'_> {
 /// Estimated bytes of an event's two rows, on the high side and unaffected by a revert.
 fn size(event: &Stored) -> u64 {
     const KEYS_AND_OTHER_FIELDS: usize = 192;
+    const OWNER: usize = 45;
+    let owners = event.owners.len().saturating_mul(OWNER);
     let cause = event.cause.as_ref().map_or(0, String::len);
     let bytes: usize =
-        [KEYS_AND_OTHER_FIELDS, event.id.len(), event.id.len(), cause, event.data.to_string().len()]
+        [KEYS_AND_OTHER_FIELDS, event.id.len(), event.id.len(), cause, owners, event.data.to_string().len()]
             .iter()
             .sum();
     u64::try_from(bytes).unwrap_or(u64::MAX)

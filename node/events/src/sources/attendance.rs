@@ -61,7 +61,11 @@ fn report_operators(
             };
         if is_news {
             let data = Attendance { operator, committee_id, operators: committee.operators.clone(), slot };
-            transaction.report(format_args!("{operator}:{slot}:{committee_id}"), &fact(data))?;
+            transaction.report_to(
+                &committee.owners,
+                format_args!("{operator}:{slot}:{committee_id}"),
+                &fact(data),
+            )?;
             latest = latest.max(Some(slot));
         }
     }
@@ -87,7 +91,7 @@ fn report_quorum(
         state: state.name(),
         acknowledged: committee.is_acknowledged,
     };
-    transaction.report(format_args!("{slot}:{committee_id}"), &fact(data))?;
+    transaction.report_to(&committee.owners, format_args!("{slot}:{committee_id}"), &fact(data))?;
     Ok(())
 }
 

@@ -101,6 +101,9 @@ impl EventLog {
         let (mut is_out_of_order, mut restored) = (false, Vec::new());
         let owners = LazyCell::new(|| operators_by_owner(set));
         let operators_of = |owner: &Address| owners.get(owner).into_iter().flatten().copied().collect();
+        let owners_with = |operator: OperatorId| {
+            owners.iter().filter(|(_, used)| used.contains(&operator)).map(|(owner, _)| *owner).collect()
+        };
         for (place, entry) in activity.entries.iter().filter(|(place, _)| !known.contains(place)) {
             // No checkpoint while the notices below are due: a crash would lose them.
             if !is_out_of_order && restored.is_empty() {
@@ -112,7 +115,12 @@ impl EventLog {
             }
             let event =
                 Stored::new(self.id(log_name(entry.block_hash, *place)), &fact(*place, entry, operators_of))?;
-            let event = Stored { time: entry.time, final_at: Some(FinalAt::Block(place.block)), ..event };
+            let event = Stored {
+                time: entry.time,
+                final_at: Some(FinalAt::Block(place.block)),
+                owners: operator_of(&entry.action).map(owners_with).unwrap_or_default(),
+                ..event
+            };
             is_out_of_order |= known.last() > Some(place);
             if !transaction.append(&event)? {
                 transaction.set_reverted(&event.id, false)?;
@@ -187,6 +195,23 @@ fn operators_by_owner(set: &ValidatorSet) -> BTreeMap<Address, BTreeSet<Operator
         owners.entry(row.owner).or_default().extend(row.committee.iter().map(|member| member.operator));
     }
     owners
+}
+
+/// The operator that an action is about, if it is about no cluster.
+const fn operator_of(action: &Action) -> Option<OperatorId> {
+    match action {
+        Action::OperatorAdded { operator, .. }
+        | Action::OperatorRemoved { operator }
+        | Action::OperatorFeeDeclared { operator, .. }
+        | Action::OperatorFeeExecuted { operator, .. } => Some(*operator),
+        Action::ValidatorAdded { .. }
+        | Action::ValidatorRefused(_)
+        | Action::ValidatorRemoved { .. }
+        | Action::ValidatorExited { .. }
+        | Action::ClusterLiquidated { .. }
+        | Action::ClusterReactivated { .. }
+        | Action::FeeRecipientUpdated { .. } => None,
+    }
 }
 
 fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<OperatorId>) -> Fact {

@@ -138,3 +138,32 @@ fn a_burst_is_committed_in_parts_and_an_empty_block_not_at_all() {
     journal.log.report_contract(&next, Some(&burst), &ValidatorSet::empty()).unwrap();
     assert_eq!(journal.db.generation().0 - before, commits);
 }
+
+#[test]
+fn an_owner_hears_of_the_operators_that_it_uses_and_of_no_others() {
+    let key = PublicKeyBytes([2; 48]);
+    let operator = OperatorId(1);
+    let committee = vec![registry::Member { operator, share: key }];
+    let row = registry::ValidatorRow { key, owner: Address::repeat_byte(0xab), committee, liquidated: false };
+    let set = ValidatorSet::empty().with_validators([(key, Arc::new(row))].into_iter().collect());
+    let owner = Address::ZERO;
+    let fee = "7".parse().unwrap();
+    let actions = [
+        Action::OperatorFeeDeclared { operator, owner, fee },
+        Action::OperatorFeeExecuted { operator, owner, fee },
+        Action::OperatorRemoved { operator: OperatorId(2) },
+        Action::OperatorRemoved { operator },
+    ];
+    let mut all = activity(&[(2, 2), (3, 3), (4, 4), (5, 5)]);
+    for (entry, action) in Arc::make_mut(&mut all.entries).values_mut().zip(actions) {
+        Arc::make_mut(entry).action = action;
+    }
+    let journal = Journal::new();
+    for step in [all, activity(&[])] {
+        journal.log.report_contract(&step, None, &set).unwrap();
+    }
+    let found = journal.matching(&FilterText { owners: "ab".repeat(20), ..FilterText::default() });
+    let kinds: Vec<_> = found.iter().map(|event| event.kind.as_str()).collect();
+    assert_eq!(kinds[..3], ["operator.fee_declared", "operator.fee_changed", "operator.removed"]);
+    assert_eq!(kinds[3..], ["event.reverted"; 3]);
+}

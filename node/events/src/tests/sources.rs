@@ -284,7 +284,8 @@ fn a_failed_proposal_has_an_event_of_its_own() {
 }
 
 fn committee(operators: Vec<OperatorId>, health: health::committee::Health) -> Committee {
-    Committee { id: COMMITTEE, operators, owners: Vec::new(), validators: 1, is_acknowledged: false, health }
+    let owners = [0xab, 0xcd].map(Address::repeat_byte).into();
+    Committee { id: COMMITTEE, operators, owners, validators: 1, is_acknowledged: false, health }
 }
 
 /// Reports operator 1's verdict in `slot`, when operators 2, 3 and 4 were last heard about these slots (0:
@@ -319,6 +320,9 @@ fn an_operator_falls_silent_and_comes_back_across_a_restart() {
     let all = journal.all();
     assert_eq!(all[0].data["slot"], json!(Slot(50)));
     assert_eq!([1, 3, 6].map(|at| all[at].data["spare"].clone()), [0, -1, 1]);
+    let of =
+        |owner: &str| journal.matching(&FilterText { owners: owner.repeat(20), ..FilterText::default() });
+    assert_eq!([of("ab"), of("cd"), of("ef")], [all.clone(), all, Vec::new()]);
 }
 
 #[test]
