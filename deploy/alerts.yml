@@ -388,15 +388,16 @@ groups:
           description: "Look at the beacon nodes and the registry in /v1/status, and at the log."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstannoduties'
 
+      # By role, since a seat in the sync committee has few duties beside all attestations. One miss is bad luck. Blocks have CapstanProposalLost.
       - alert: CapstanNotIncluded
         expr: >-
-          sum by (instance, job) (increase(capstan_duty_warnings_total{warning=~"not_included|not_canonical"}[30m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome="submitted", role=~"attester|sync_committee|proposer"}[30m])) > 0.1
+          (sum by (instance, job, role) (increase(capstan_duty_warnings_total{warning="not_included"}[30m])) > 1.5)
+          / sum by (instance, job, role) (increase(capstan_duties_ended_total{outcome="submitted"}[30m])) > 0.1
           unless on (instance, job) capstan:failures_explained
         for: 30m
         labels: { severity: page }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the submitted duties of {{ $labels.instance }} reach no block"
+          summary: "{{ $value | humanizePercentage }} of the submitted {{ $labels.role }} duties of {{ $labels.instance }} reach no block"
           description: "Look at the beacon nodes' peers. At an observer it may also mean that an operator sends bad signatures."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstannotincluded'
 
@@ -809,6 +810,7 @@ groups:
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause
+          unless on (instance, job, code) label_replace(ALERTS{alertname="CapstanNotIncluded"}, "code", "duties_not_included", "", "")
         keep_firing_for: 30m
         labels: { severity: ticket }
         annotations:

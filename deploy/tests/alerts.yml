@@ -262,6 +262,20 @@ tests:
           - { labels: '{alertname="CapstanNothingObserved"}', value: 1 }
           - { labels: '{alertname="CapstanNotIncluded"}', value: 1 }
 
+  - name: thousands of attestations do not drown one seat in the sync committee, which alerts once
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted"}', values: '0+500x90' }
+      - { series: 'capstan_duty_warnings_total{job="capstan", instance="a", role="attester", warning="not_included"}', values: '0+1x90' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="sync_committee", outcome="submitted"}', values: '0+5x90' }
+      - { series: 'capstan_duty_warnings_total{job="capstan", instance="a", role="sync_committee", warning="not_included"}', values: '0+5x90' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="duties_not_included", urgency="ticket", is_root="true"}', values: '_x10 1x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname, role) (max_over_time(ALERTS{alertstate="firing"}[80m]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanNotIncluded", role="sync_committee"}', value: 1 }
+
   - name: only an observer pages for a stake that its cluster cannot pay for
     interval: 1m
     input_series:

@@ -4,6 +4,7 @@ mod causes;
 mod names;
 mod owner_rules;
 mod parts;
+mod results;
 mod score;
 mod subnets;
 mod upcoming;
@@ -17,6 +18,7 @@ pub use self::causes::{Cause, Disk};
 pub use self::names::OperatorNames;
 pub use self::owner_rules::OwnerRules;
 pub use self::parts::*;
+pub use self::results::{Condition, Earned, Earnings, Inclusion};
 pub use self::score::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use self::subnets::{SubnetProblem, TroubledSubnet};
 pub use self::upcoming::{SyncPeriod, Upcoming, UpcomingProposal};
@@ -30,6 +32,9 @@ pub struct Status {
     pub network: String,
     /// Whether the node can do its duties now.
     pub ready: bool,
+    /// Whether somebody has to look at the node.
+    #[serde(default)]
+    pub condition: Condition,
     /// Why the node is not ready, as text; empty if it is ready.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
@@ -56,11 +61,19 @@ pub struct Status {
     pub peers: PeersStatus,
     /// Validators.
     pub validators: ValidatorsStatus,
+    /// Committees with an active validator, counted by their `state` in `/v1/committees`. Those that are
+    /// acknowledged and do not work count as `acknowledged`.
+    #[serde(default)]
+    pub committees: BTreeMap<String, usize>,
     /// Duty totals since the node started.
     pub duties: Balance,
     /// Results of recent attestation and sync committee duties.
     #[serde(default)]
     pub results: Results,
+    /// What the chain did with the duties of the last epochs, for each role that had any. A duty is judged an
+    /// epoch after its slot, and a block after two more blocks.
+    #[serde(default)]
+    pub inclusion: Vec<Inclusion>,
     /// Proposals that failed at this node since it started.
     #[serde(default)]
     pub failed_proposals: u64,
@@ -127,6 +140,9 @@ pub struct OperatorStatus {
     pub id: Option<u64>,
     /// SHA-256 of the operator's public key (DER), 0x-hex.
     pub public_key_sha256: String,
+    /// The operator's fees that are not withdrawn yet, read once an epoch; null until they are read.
+    #[serde(default)]
+    pub earnings: Option<Earnings>,
 }
 
 /// Registry sync progress.

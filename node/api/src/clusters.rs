@@ -1,10 +1,16 @@
 //! `GET /v1/clusters`: whether each cluster is funded, and whether its operators do their part.
 
+mod condition;
+
+use std::collections::BTreeSet;
+
 use axum::Json;
+use health::committee::State;
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::condition::ClusterCondition;
 use crate::committees::Committee;
 use crate::http::answer::Result;
 use crate::http::node::Node;
@@ -42,6 +48,12 @@ pub struct Cluster {
     pub operators: Vec<u64>,
     /// The committee id, 0x-hex.
     pub committee_id: String,
+    /// Whether somebody has to look at the cluster.
+    #[serde(default)]
+    pub condition: ClusterCondition,
+    /// What is the matter, for people. The wording may change.
+    #[serde(default)]
+    pub problems: Vec<String>,
     /// The number of validators.
     pub validators: usize,
     /// Whether the cluster is liquidated.
@@ -133,9 +145,13 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: ClustersQuery) ->
         params.owners.admits_with(|| Value::read(&one.owner).ok())
             && params.operators.admits_any(&one.operators)
     });
+    let verdicts = node.view.committees();
+    let idle = verdicts.iter().filter(|one| one.health.state == State::Idle);
+    let idle: BTreeSet<_> = idle.map(|one| one.id.to_string()).collect();
     for cluster in &mut clusters {
         let place = committees.binary_search_by(|one| one.committee_id.cmp(&cluster.committee_id));
         cluster.committee = place.ok().and_then(|place| committees.get(place)).cloned();
+        cluster.judge(idle.contains(&cluster.committee_id));
     }
     Ok(Json(Clusters { clusters, owners: owners::costliest(owners, owners::MAX_LISTED) }))
 }

@@ -54,9 +54,10 @@ pub use api_client::{
     Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
 pub use api_client::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
+pub use api_client::{Condition, Earned, Earnings, Inclusion};
 pub use api_client::{OperatorNames, OwnerRules, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;
-pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
+pub use clusters::{Cluster, ClusterCondition, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};
 pub use counters::{BeaconRequests, Counters, Counts, Exchanged};
 pub use duties::{Duties, DutiesQuery, MAX_RECORDS, MAX_SLOTS};

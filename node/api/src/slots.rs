@@ -31,6 +31,9 @@ pub struct SlotSummary {
     pub epoch: Option<u64>,
     /// Duties that a beacon node accepted.
     pub submitted: u64,
+    /// Those of `submitted` that reached no block. That is known an epoch after the slot.
+    #[serde(default)]
+    pub not_included: u64,
     /// Duties that failed.
     pub failed: u64,
     /// Duties that have not ended yet.
@@ -40,6 +43,9 @@ pub struct SlotSummary {
     /// Block proposals among all these.
     #[serde(default)]
     pub proposals: u64,
+    /// Those of `proposals` that are not in the chain, because they failed or were orphaned.
+    #[serde(default)]
+    pub missed_blocks: u64,
     /// Failed duties by reason; `/v1/reasons` explains each reason.
     pub reasons: BTreeMap<String, u64>,
 }
@@ -55,6 +61,14 @@ impl SlotSummary {
         for record in records {
             if record.role == DutyRole::Proposer {
                 add(&mut summary.proposals);
+                // Another operator may have published a block that failed here.
+                let has_failed = record.outcome == Outcome::Failed && record.included.is_none();
+                if has_failed || record.reached_no_block() {
+                    add(&mut summary.missed_blocks);
+                }
+            }
+            if record.reached_no_block() {
+                add(&mut summary.not_included);
             }
             match record.outcome {
                 Outcome::Running => add(&mut summary.running),
@@ -104,5 +118,38 @@ impl<V: NodeView> ListSource<V> for Summaries {
 
     fn rest(self) -> Slots {
         Slots::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use journal::Inclusion;
+    use types::{BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, ValidatorDuty, ValidatorIndex};
+
+    use super::*;
+
+    #[test]
+    fn the_chain_says_which_duties_and_blocks_were_missed() {
+        let slot = Slot(9);
+        let record = |role, outcome, warning: &str| {
+            let duty =
+                ValidatorDuty::without_committee(role, PublicKeyBytes([1; 48]), ValidatorIndex(7), slot);
+            let open = DutyRecord::open(Epoch(0), CommitteeId([2; 32]), &duty).unwrap();
+            DutyRecord { outcome, warnings: vec![warning.to_owned()], ..open }
+        };
+        let block = Inclusion { slot, block_root: Root::ZERO, head: None, target: None, source: None };
+        let records = [
+            record(BeaconRole::SyncCommittee, Outcome::Submitted, "not_included"),
+            record(BeaconRole::SyncCommittee, Outcome::Submitted, "no_next_block"),
+            record(BeaconRole::Proposer, Outcome::Submitted, "not_canonical"),
+            record(BeaconRole::Proposer, Outcome::Failed, "clock_off"),
+            DutyRecord {
+                included: Some(block),
+                ..record(BeaconRole::Proposer, Outcome::Failed, "clock_off")
+            },
+        ];
+        let summary = SlotSummary::of(slot, &records);
+        assert_eq!((summary.submitted, summary.not_included), (3, 2));
+        assert_eq!((summary.proposals, summary.missed_blocks), (3, 2));
     }
 }

@@ -4,6 +4,7 @@
 //! [`Known`] once a beacon node has reported those.
 
 pub(crate) mod clusters;
+mod owner_rules;
 mod reasons;
 
 use std::collections::BTreeSet;
@@ -107,6 +108,11 @@ impl RunningNode {
     /// The node's operator, once it is known.
     pub(crate) fn operator(&self) -> Option<OperatorId> {
         self.known.load().as_deref().and_then(Known::operator)
+    }
+
+    /// Whether another machine of the standby group does the duties.
+    pub(crate) fn is_standing_by(&self) -> bool {
+        self.standby.as_ref().is_some_and(|member| !member.status().is_active)
     }
 
     /// The operator service's status, if running.

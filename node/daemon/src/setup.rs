@@ -58,16 +58,7 @@ impl Setup {
         let public_key =
             operator_key.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(&config)?);
         let network_key = open_network_key(&config.p2p.key_file, out)?;
-        if let Some(warning) = check_registry_max_age(config.safety.registry_max_age_s, &rules)? {
-            tracing::warn!("{warning}");
-        }
-        if config.proposals.delay_ms > rules.slot_millis().saturating_mul(SAFE_DELAY.0) / SAFE_DELAY.1 {
-            tracing::warn!(
-                delay_ms = config.proposals.delay_ms,
-                "proposals.delay_ms leaves no time for a second consensus round: lower it, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)"
-            );
-        }
-        rules.warning().inspect(|warning| tracing::warn!("{warning}"));
+        warnings(&config, &rules)?.iter().for_each(|warning| tracing::warn!("{warning}"));
         Ok(Self { config, rules, public_key, operator_key, network_key, stop, trial: None })
     }
 
@@ -163,6 +154,19 @@ pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
         (Some(file), _) => from_file(file),
         (None, name) => by_name_or_file(name.as_deref().unwrap_or_default()),
     }?)
+}
+
+/// Warnings about settings that are risky on this network.
+///
+/// # Errors
+/// As [`check_registry_max_age`].
+pub(crate) fn warnings(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<String>> {
+    let age = check_registry_max_age(config.safety.registry_max_age_s, rules)?;
+    let is_late = config.proposals.delay_ms > rules.slot_millis().saturating_mul(SAFE_DELAY.0) / SAFE_DELAY.1;
+    let delay = is_late.then_some(
+        "proposals.delay_ms leaves no time for a second consensus round: lower it, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)",
+    );
+    Ok(age.into_iter().chain(delay.into_iter().chain(rules.warning()).map(str::to_owned)).collect())
 }
 
 /// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.

@@ -4,6 +4,7 @@
 pub mod accounting;
 pub mod ceremonies;
 pub(crate) mod journal_upkeep;
+pub(crate) mod next_sync_committee;
 pub(crate) mod observer_task;
 pub(crate) mod operator_task;
 pub mod remote_signer;

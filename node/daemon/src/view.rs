@@ -5,6 +5,7 @@
 //! status says what the node is waiting for.
 
 mod beacon_nodes;
+pub(crate) mod condition;
 mod contract;
 mod counters;
 mod exits;
@@ -179,6 +180,7 @@ impl NodeView for View {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             network: self.network_name.clone(),
             ready: report.is_ready(),
+            condition: condition::of(&report, &status, self.node.is_standing_by()),
             not_ready_because: report.obstacles().map(|cause| cause.sentence.clone()).collect(),
             not_ready_codes: report.obstacles().map(|cause| cause.code.to_string()).collect(),
             causes: causes(&report),
@@ -187,6 +189,7 @@ impl NodeView for View {
             operator: OperatorStatus {
                 id: known.and_then(Known::operator).map(OperatorId::get),
                 public_key_sha256: self.node.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
+                earnings: known.and_then(Known::earnings),
             },
             registry,
             beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
@@ -202,6 +205,7 @@ impl NodeView for View {
                 unknown: status.unknown_validators,
                 slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
             },
+            committees: condition::count_committees(&status.committees),
             duties: Balance {
                 scheduled: status.balance.scheduled,
                 submitted: status.balance.submitted,
@@ -210,15 +214,10 @@ impl NodeView for View {
                 not_selected: status.balance.not_selected,
             },
             results: results::status(&status.results),
+            inclusion: status.inclusion.iter().map(results::inclusion).collect(),
             failed_proposals: status.failed_proposals,
             score: self.node.score.load().as_deref().cloned(),
-            owner_rules: self
-                .node
-                .owner_rules
-                .all()
-                .iter()
-                .map(|(owner, rules)| crate::config::OwnerSection::shown(*owner, rules))
-                .collect(),
+            owner_rules: self.node.shown_owner_rules(),
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
             journal_failure: self.node.log.failure(),

@@ -218,7 +218,7 @@ impl fmt::Display for Health {
         let since = self.since;
         match self.state {
             State::Idle => f.write_str("no active validator")?,
-            State::Unknown => f.write_str("too few duties to judge by")?,
+            State::Unknown => f.write_str("not known yet: too few duties to judge by")?,
             State::Working if self.spare == Some(1) => f.write_str("1 operator to spare")?,
             State::Working => write!(f, "{} operators to spare", self.spare.unwrap_or_default())?,
             State::NeedsEveryone => f.write_str("no operator to spare")?,

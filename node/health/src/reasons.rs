@@ -65,6 +65,13 @@ fn and_more(more: usize) -> String {
     if more == 0 { String::new() } else { format!(" and {more} more") }
 }
 
+fn name_validators(indices: &[u64]) -> String {
+    const NAMED: usize = 4;
+    let named: Vec<_> = indices.iter().take(NAMED).map(u64::to_string).collect();
+    let noun = if indices.len() == 1 { "validator" } else { "validators" };
+    format!("{noun} {}{}", named.join(", "), and_more(indices.len().saturating_sub(NAMED)))
+}
+
 fn doppelganger_sentence(watched: usize, alive: usize) -> String {
     format!(
         "{watched} validators are in the doppelganger check and sign nothing slashable yet; {alive} of them are live, \
@@ -934,6 +941,14 @@ reasons! {
         explains: [],
         says: ("other operators hold up duties: {failures}; `capstan duty` shows who was late"),
         remedy: "`capstan duty` shows what was heard of each operator, and when.",
+    }
+    /// Duties of one role were submitted, and reached no block.
+    "duties_not_included" DutiesNotIncluded { duties: &'static str, missed: u64, judged: u64, validators: Vec<u64> } => {
+        // No obstacle: a stranger's committee may be late, and the chain tells only an epoch later.
+        is: Note, fault: NotKnown, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("submitted duties reach no block: {missed} of the last {judged} {duties}, of {}", name_validators(validators)),
+        remedy: "`capstan duty SLOT` shows when each was submitted. If that was in time, check the beacon nodes' peers and heads, and for a block the relay.",
     }
     /// Validators that came from other operators wait until the chain shows no sign of a split.
     "moved_validators_wait" MovedValidatorsWait { count: usize } => {

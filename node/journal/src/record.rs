@@ -171,6 +171,12 @@ impl DutyRecord {
     /// Most characters kept of a response.
     pub const MAX_ANSWER: usize = 200;
 
+    /// Whether the duty was submitted, and the blocks that could have included it do not.
+    #[must_use]
+    pub fn reached_no_block(&self) -> bool {
+        self.warnings.iter().any(|name| name == "not_included" || name == "not_canonical")
+    }
+
     /// Stores the beacon nodes' latest response, truncated.
     pub fn note_answer(&mut self, answer: &str) {
         self.beacon_answer = Some(answer.chars().take(Self::MAX_ANSWER).collect());

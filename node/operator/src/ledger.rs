@@ -18,6 +18,7 @@ pub(crate) mod inclusion;
 pub(crate) mod inclusion_tracker;
 pub(crate) mod journal_writer;
 pub(crate) mod message_times;
+pub(crate) mod recent_inclusion;
 pub(crate) mod scope;
 mod written_off;
 mod wrong_blocks;
@@ -84,6 +85,7 @@ struct LedgerState {
     balance: DutyCounts,
     figures: Figures,
     failed_proposals: u64,
+    inclusion: Arc<[recent_inclusion::RoleInclusion]>,
     alert_exemptions: written_off::AlertExemptions,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
     /// Slots and committees whose records have changed since they were last written to the journal.

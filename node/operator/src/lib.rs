@@ -41,6 +41,7 @@ pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
 pub use intake::{ExceededLimit, MessageHandler, OperatorKeyLookup, ValidationQueues, validate_gossip};
 pub use journal::Party;
+pub use ledger::recent_inclusion::RoleInclusion;
 pub use ledger::{DutyCounts, Ledger};
 pub use observer::{Observer, ObserverInputs, dry_run};
 pub use overview::subnet_activity::{SubnetActivity, SubnetSilence};

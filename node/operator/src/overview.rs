@@ -8,6 +8,7 @@ pub(crate) mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use health::committee::Committees;
@@ -20,6 +21,7 @@ use crate::committee::context::Context;
 use crate::drops::DropCounters;
 use crate::intake::verdicts::{GossipCounts, VerdictCounters};
 use crate::ledger::journal_writer::JournalWriter;
+use crate::ledger::recent_inclusion::RoleInclusion;
 use crate::ledger::{DutyCounts, Ledger};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
@@ -35,6 +37,12 @@ use crate::state::directory::RegistrySnapshot;
 use crate::state::duty_cache::{CachePolicy, DutyCache};
 use crate::state::ranks::{PriorityTable, PriorityTier};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
+
+/// Slots in which a node finds peers under its own peer id, after its first search for a duplicate instance.
+const RECONNECT_SLOTS: u64 = 4;
+/// Slots in which a node that had no validator looks up its first one, searches for a duplicate instance and
+/// finds peers. A new validator signs nothing this soon.
+const FIRST_VALIDATOR_SLOTS: u64 = 8;
 
 /// A snapshot of the state of an operator's node, for the API and the readiness check.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,6 +60,10 @@ pub struct Status {
     /// Whether the first search for a duplicate instance of this operator has finished. The search is
     /// repeated after an interruption, such as a time without peers.
     pub has_worked: bool,
+    /// Whether that first search has only just finished.
+    pub has_just_searched: bool,
+    /// Whether the node had no validator until a few slots ago.
+    pub was_just_idle: bool,
     /// Shares that can sign.
     pub ready_shares: usize,
     /// The health of our committees.
@@ -86,6 +98,8 @@ pub struct Status {
     pub strange_blocks: u64,
     /// The outcomes of the latest committee duties.
     pub results: DutyOutcomes,
+    /// What the chain did with the recently submitted duties of each role.
+    pub inclusion: Arc<[RoleInclusion]>,
     /// How long this node's tasks wait for the CPU.
     pub lag: CpuLag,
     /// The number of key shares that cannot sign until the beacon nodes have confirmed our clock.
@@ -180,12 +194,20 @@ impl Overview {
         // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         let observation = guards.watch.lock().status(epoch);
+        let reconnect_time = Duration::from_millis(self.clock.slot_millis().saturating_mul(RECONNECT_SLOTS));
         Status {
             known_validators: directory.validator_count(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
             has_worked: detector.is_some_and(|detector| detector.has_finished_search()),
+            has_just_searched: detector
+                .and_then(|detector| detector.time_since_first_search())
+                .is_some_and(|time| time < reconnect_time),
+            was_just_idle: guards
+                .committees
+                .last_idle_slot()
+                .is_some_and(|idle| (idle..=idle.saturating_add(FIRST_VALIDATOR_SLOTS)).contains(&slot)),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_share_count()),
             committees: self.committee_health().1,
             watched_newcomers: self.count_new_in_doppelganger_check(&directory, &ranks),
@@ -203,6 +225,7 @@ impl Overview {
             disagreements: guards.disagreements.all(),
             strange_blocks: guards.wrong_fee_recipient_count(),
             results: guards.results.summarise(slot, self.clock.slots_per_epoch()),
+            inclusion: self.ledger.recent_inclusion(),
             lag: guards.cpu_lag(),
             waiting_shares: self.waiting_share_count(),
             open_sources: signer.map_or(0, |signer| signer.count_awaiting_justified_epoch()),

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use common::words::plural;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,8 @@ pub struct OwnerRules {
     pub min_bid_gwei: Option<u64>,
     /// The builders that are asked directly, from Gloas on, without login and path.
     pub builders: Option<Vec<String>>,
+    /// How many of this node's validators the entry covers; null until the registry is read.
+    pub validators: Option<usize>,
 }
 
 impl fmt::Display for OwnerRules {
@@ -32,6 +35,7 @@ impl fmt::Display for OwnerRules {
             .try_for_each(|factor| write!(f, " builder_boost_factor={factor}"))?;
         self.gas_limit.iter().try_for_each(|limit| write!(f, " gas_limit={limit}"))?;
         self.min_bid_gwei.iter().try_for_each(|gwei| write!(f, " min_bid_gwei={gwei}"))?;
-        self.builders.iter().try_for_each(|names| write!(f, " builders=[{}]", names.join(", ")))
+        self.builders.iter().try_for_each(|names| write!(f, " builders=[{}]", names.join(", ")))?;
+        self.validators.iter().try_for_each(|count| write!(f, " ({})", plural(*count, "validator")))
     }
 }

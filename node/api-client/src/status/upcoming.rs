@@ -10,8 +10,7 @@ pub struct Upcoming {
     pub proposals: Vec<UpcomingProposal>,
     /// The last slot up to which all proposers are known; null while those of the current epoch are not.
     pub proposals_known_until: Option<u64>,
-    /// The sync committee periods whose members are known: the current one, and the next from two epochs
-    /// before it begins.
+    /// The sync committee periods whose members are known: the current one and the next.
     pub sync_committees: Vec<SyncPeriod>,
 }
 

@@ -199,6 +199,11 @@ async fn decided_duties_name_those_who_signed_well() {
 async fn clusters_and_operators_come_with_their_part_in_the_duties() {
     let base = serve(Busy).await;
     assert_eq!(ask(&base, "clusters?operators=2").await["clusters"][0]["committee"]["taking_part"], 3);
+    let cluster = &ask(&base, "clusters").await["clusters"][0];
+    assert_eq!(
+        (&cluster["condition"], &cluster["problems"][0]),
+        (&json!("needs_attention"), &json!("12 days of runway"))
+    );
     assert_eq!(ask(&base, "clusters?operators=5").await["clusters"], json!([]));
     let answer: api::Operators = serde_json::from_value(ask(&base, "operators?ids=2,4,5").await).unwrap();
     let parts: Vec<_> =

@@ -17,7 +17,8 @@ The running node rereads its configuration file, as on SIGHUP, and reloads beaco
 beacon.agreement, execution.urls, execution.audit_requests_per_s, log.level, proposals.owners,
 operator.serve_last, committees.acknowledged, the API's token and operator names, and the event
 subscribers. New clients are tested first; if anything is wrong, nothing changes. Other settings
-and files that have changed are listed: they need a restart.
+and files that have changed are listed: they need a restart. It gives the warnings that a start
+would give.
 
 Example:
   capstan reload --config capstan.toml
@@ -35,7 +36,8 @@ pub struct ReloadArgs {
 #[command(after_long_help = "\
 The node keeps working until a slot's duties are done and none of its validators proposes in the
 next slots. Then it stops with exit code 0. The command returns when the node has exited;
-interrupting the command leaves the node running.
+interrupting the command leaves the node running. Before it waits, it warns of each committee
+that has no quorum without this node.
 
 Example:
   capstan drain --config capstan.toml && capstan run --config capstan.toml
@@ -105,7 +107,15 @@ pub fn reload(args: &ReloadArgs, out: Output) -> anyhow::Result<()> {
 /// No node answers, or the wait times out.
 pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
     let DrainArgs { slots, timeout, .. } = *args;
-    let mut node = Control::connect(&args.node.data_dir()?)?;
+    let dir = args.node.data_dir()?;
+    // During an upgrade the node is older than this command, and must be drained all the same.
+    let warnings = Control::connect(&dir)?.ask(&Request::StopWarnings).unwrap_or_else(|_| {
+        vec!["the node does not tell whether a committee needs it: see `capstan status`".to_owned()]
+    });
+    for warning in warnings {
+        out.note(format_args!("warning: {warning}"));
+    }
+    let mut node = Control::connect(&dir)?;
     out.note(format_args!(
         "waiting up to {timeout} s for a gap of {} with no proposal duty",
         plural(slots, "slot")

@@ -51,6 +51,8 @@ pub struct OperatorRegisterArgs {
 pub struct OperatorRegistration {
     /// What each validator of 32 ETH pays in a year.
     pub fee_per_year: Money,
+    /// Whether only whitelisted accounts can register validators.
+    pub is_private: bool,
     /// The call's result.
     #[serde(flatten)]
     pub outcome: OperatorRegistered,
@@ -60,6 +62,11 @@ impl fmt::Display for OperatorRegistration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let lasting = if self.fee_per_year.units.is_zero() { ", which can never be raised" } else { "" };
         writeln!(f, "fee       {} a year for each validator of 32 ETH{lasting}", self.fee_per_year)?;
+        let access = match self.is_private {
+            true => "private: only whitelisted accounts can register validators",
+            false => "public: anybody can register validators",
+        };
+        writeln!(f, "access    {access}")?;
         self.outcome.fmt(f)
     }
 }
@@ -133,7 +140,7 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
         Outcome::Shown(call) => OperatorRegistered::Shown(call),
         Outcome::Written { .. } => OperatorRegistered::Written(outcome),
     };
-    Ok(OperatorRegistration { fee_per_year: registry.per_year(fee), outcome })
+    Ok(OperatorRegistration { fee_per_year: registry.per_year(fee), is_private: args.private, outcome })
 }
 
 fn registered_id(event: &RegistryEvent, key: &str) -> Option<u64> {

@@ -1,17 +1,17 @@
 //! `capstan status`: whether a running node can do its duties, and its sync progress.
 
+mod results;
 mod score;
 
 use std::fmt;
 use std::path::PathBuf;
 
 use api::{
-    Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Relay, Status, ValidatorsStatus,
+    Cluster, ClusterCondition, Clusters, Completeness, RegistryStatus, Relay, Status, ValidatorsStatus,
 };
 use clap::Args;
 use common::words::{by_count, listed, plural};
 use daemon::config::{Layers, load_partial};
-use health::committee::State;
 
 use super::causes;
 use super::node_args::if_exists;
@@ -73,29 +73,19 @@ impl fmt::Display for ClustersText<'_> {
         if self.0.is_empty() {
             return Ok(());
         }
-        let mut troubled: Vec<_> = self
-            .0
-            .iter()
-            .map(|one| (one, cluster_problems(one)))
-            .filter(|(_, found)| !found.is_empty())
-            .collect();
-        let is_excused = |one: &Cluster| one.committee.as_ref().is_some_and(api::Committee::is_excused);
-        troubled
-            .sort_by_key(|(one, _)| (is_excused(one), one.is_behind(), std::cmp::Reverse(one.validators)));
-        let excused = troubled.iter().filter(|(one, _)| is_excused(one)).count();
-        let open = troubled.len().saturating_sub(excused);
+        let count = |condition| self.0.iter().filter(|one| one.condition == condition).count();
+        let open = count(ClusterCondition::NeedsAttention);
         write!(f, "\nclusters    {}, {open} in need of attention", self.0.len())?;
-        if excused > 0 {
-            write!(f, ", {excused} acknowledged")?;
+        let others =
+            [(ClusterCondition::Acknowledged, "acknowledged"), (ClusterCondition::NotKnown, "not known yet")];
+        for (condition, words) in others.into_iter().filter(|(condition, _)| count(*condition) > 0) {
+            write!(f, ", {} {words}", count(condition))?;
         }
-        for (cluster, found) in troubled.iter().take(MAX_LISTED) {
-            write!(
-                f,
-                "\n            {} with {}: {}",
-                cluster.owner,
-                listed(&cluster.operators),
-                found.join("; ")
-            )?;
+        let mut troubled: Vec<_> = self.0.iter().filter(|one| !one.problems.is_empty()).collect();
+        let is_excused = |one: &Cluster| one.condition == ClusterCondition::Acknowledged;
+        troubled.sort_by_key(|one| (is_excused(one), one.is_behind(), std::cmp::Reverse(one.validators)));
+        for Cluster { owner, operators, problems, .. } in troubled.into_iter().take(MAX_LISTED) {
+            write!(f, "\n            {owner} with {}: {}", listed(operators), problems.join("; "))?;
         }
         Ok(())
     }
@@ -131,50 +121,6 @@ impl fmt::Display for OwnersText<'_> {
         }
         Ok(())
     }
-}
-
-fn cluster_problems(cluster: &Cluster) -> Vec<String> {
-    if cluster.liquidated {
-        return vec!["liquidated".to_owned()];
-    }
-    let runway = cluster.runway_days.filter(|days| *days < LOW_RUNWAY_DAYS);
-    let mut found: Vec<_> =
-        runway.map(|days| format!("{} of runway", plural(days, "day"))).into_iter().collect();
-    if let Some(ether) = cluster.unreported_ether().filter(|ether| *ether > 0 && runway.is_some()) {
-        found.push(format!("includes {ether} ETH that the oracles have not reported yet"));
-    }
-    let raised = cluster.runway_days_at_declared_fees;
-    found.extend(raised.map(|days| format!("{} at declared fees", plural(days, "day"))));
-    let unasked = cluster.stake_problem.as_ref();
-    found.extend(unasked.map(|problem| {
-        format!("cannot read the effective balance, so the runway may be shorter: {problem}")
-    }));
-    found.extend(
-        cluster.problem.as_ref().map(|problem| format!("cannot read the cluster's funds: {problem}")),
-    );
-    if let Some(committee) = &cluster.committee {
-        let state = committee.health();
-        if state.is_failing() || state == State::NeedsEveryone {
-            let words = match (committee.summary.as_str(), state) {
-                // Empty from older nodes.
-                ("", State::NeedsEveryone) => "no operator to spare",
-                ("", _) => "no quorum",
-                (summary, _) => summary,
-            };
-            found.push(format!("{words}{}", if committee.is_excused() { " (acknowledged)" } else { "" }));
-        }
-        let missing = committee.unreliable(90).into_iter();
-        found.extend(missing.map(|one| {
-            format!(
-                "operator {} took part in {} of {} {}",
-                one.operator,
-                one.took_part,
-                one.duties,
-                by_count(one.duties, "duty", "duties")
-            )
-        }));
-    }
-    found
 }
 
 fn write_signer(f: &mut fmt::Formatter<'_>, signer: &api::Signer) -> fmt::Result {
@@ -296,6 +242,7 @@ impl fmt::Display for StatusText<'_> {
             writeln!(f, "{:12}for {rules}", if place == 0 { "proposals" } else { "" })?;
         }
         self.0.score.iter().try_for_each(|score| score::write(f, score))?;
+        results::write(f, self.0)?;
         write!(f, "registry    {}", RegistryText(registry))
     }
 }
@@ -381,51 +328,25 @@ mod tests {
     }
 
     #[test]
-    fn clusters_that_need_attention_are_named_with_the_cause() {
-        let well = Cluster {
+    fn clusters_are_counted_and_named_as_the_node_judges_them() {
+        let cluster = |condition, problems: &[&str]| Cluster {
             owner: "0xa1".into(),
             operators: vec![1, 2],
-            runway_days: Some(30),
+            condition,
+            problems: problems.iter().map(ToString::to_string).collect(),
             ..Cluster::default()
         };
-        let absent = api::Member { operator: 2, duties: 10, took_part: 1, ..api::Member::default() };
-        let committee = api::Committee {
-            quorum: 3,
-            taking_part: 3,
-            operators: [vec![absent], vec![api::Member::default(); 3]].concat(),
-            ..api::Committee::default()
-        };
-        let ill = Cluster { runway_days: Some(29), committee: Some(committee), ..well.clone() };
-        let text = ClustersText(&[well, ill]).to_string();
-        let expected =
-            "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
-        assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
-    }
-
-    #[test]
-    fn a_dead_committee_is_told_in_the_nodes_words_and_an_acknowledged_one_needs_no_attention() {
-        let absent = api::Member { duties: 10, ..api::Member::default() };
-        let cluster = |acknowledged| Cluster {
-            owner: "0xa1".into(),
-            committee: Some(api::Committee {
-                state: "never_decides".into(),
-                summary: "it never decides".into(),
-                acknowledged,
-                quorum: 3,
-                taking_part: 4,
-                operators: vec![absent.clone(); 4],
-                ..api::Committee::default()
-            }),
-            ..Cluster::default()
-        };
-        let text = ClustersText(&[cluster(true), cluster(false)]).to_string();
-        let lines: Vec<_> = text.lines().skip(1).map(str::trim).collect();
-        let expected = [
-            "clusters    2, 1 in need of attention, 1 acknowledged",
-            "0xa1 with : it never decides",
-            "0xa1 with : it never decides (acknowledged)",
+        let clusters = [
+            cluster(ClusterCondition::Well, &[]),
+            cluster(ClusterCondition::NotKnown, &[]),
+            cluster(ClusterCondition::Acknowledged, &["no quorum (acknowledged)"]),
+            cluster(ClusterCondition::NeedsAttention, &["29 days of runway", "no operator to spare"]),
         ];
-        assert_eq!(lines, expected);
+        let expected = "
+clusters    4, 1 in need of attention, 1 acknowledged, 1 not known yet
+            0xa1 with 1,2: 29 days of runway; no operator to spare
+            0xa1 with 1,2: no quorum (acknowledged)";
+        assert_eq!(ClustersText(&clusters).to_string(), expected);
     }
 
     #[test]
@@ -444,27 +365,6 @@ mod tests {
         let text = OwnersText(&vec![owner; 100]).to_string();
         let line = "0xb2 (served last): 400 validators in 400 clusters (0 established), 900 ms for 1500 messages, 1 failed attestation, ";
         assert_eq!(text.matches(line).count(), MAX_OWNERS, "{text}");
-    }
-
-    #[test]
-    fn what_will_shorten_a_runway_is_named() {
-        let growing = Cluster {
-            effective_balance: Some(32),
-            expected_effective_balance: Some(2_048),
-            runway_days: Some(300),
-            ..Cluster::default()
-        };
-        assert_eq!(cluster_problems(&growing), [""; 0]);
-        for (cluster, words) in [
-            (Cluster { runway_days: Some(0), ..growing.clone() }, "includes 2016 ETH"),
-            (
-                Cluster { runway_days_at_declared_fees: Some(280), ..growing.clone() },
-                "280 days at declared fees",
-            ),
-            (Cluster { stake_problem: Some("syncing".into()), ..growing }, "may be shorter: syncing"),
-        ] {
-            assert!(cluster_problems(&cluster).join("; ").contains(words), "{words}");
-        }
     }
 
     #[test]

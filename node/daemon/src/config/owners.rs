@@ -77,6 +77,7 @@ impl OwnerSection {
             gas_limit: rules.gas_limit,
             min_bid_gwei: rules.min_bid,
             builders: rules.builders.as_ref().map(|all| all.iter().map(|one| one.name.clone()).collect()),
+            validators: None,
         }
     }
 }

@@ -8,6 +8,8 @@ mod drain;
 mod named_files;
 pub mod reload;
 pub(crate) mod server;
+mod start_warnings;
+mod stop_warnings;
 
 use std::fs::File;
 use std::io;
@@ -32,6 +34,8 @@ pub enum Request {
         /// Longest wait for a safe moment.
         timeout_s: u64,
     },
+    /// Answered with a list of warnings: the committees that a stop would hurt.
+    StopWarnings,
     /// Answered with a [`vault::HistoryBackup`]; `null` by an observer.
     History,
     /// Answered with [`Process`].

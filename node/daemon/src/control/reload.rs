@@ -16,6 +16,7 @@ use types::{Address, NetworkRules};
 use url::Url;
 
 use super::named_files::NamedFiles;
+use super::start_warnings;
 use crate::api_access::reading_token;
 use crate::config::{ApiSection, KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
@@ -72,7 +73,10 @@ pub struct Reloaded {
     overridden: Vec<String>,
     /// Webhooks and NATS streams that are served now.
     subscribers: usize,
-    /// Problems with files that duties do not need.
+    /// The owners' builder rules that are in force now.
+    #[serde(default)]
+    owner_rules: Vec<api::OwnerRules>,
+    /// What a start would warn of, and problems with files that duties do not need.
     #[serde(default)]
     warnings: Vec<String>,
 }
@@ -130,9 +134,12 @@ impl Reloader {
 
     async fn apply(&mut self, node: &RunningNode) -> Result<Reloaded> {
         let layers = self.layers.clone();
-        let read =
-            move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
-        let (events, Loaded { config: new, rows }) = spawn_blocking(read).await??;
+        let rules = Arc::clone(&self.rules);
+        let read = move || -> Result<_> {
+            let loaded = load(&layers)?;
+            Ok((EventSettings::read(&loaded.config)?, start_warnings::of(&layers, &loaded, &rules), loaded))
+        };
+        let (events, mut warnings, Loaded { config: new, rows }) = spawn_blocking(read).await??;
         let files = self.files.clone();
         let at_start = Arc::clone(&self.at_start);
         let is_credential = new.api.token_file.as_deref().is_some_and(common::credentials::holds);
@@ -213,7 +220,8 @@ impl Reloader {
             _ if RELOADABLE.contains(key) => false,
             _ => files.changed.contains(key) || value(&rows, key) != value(&self.at_start.rows, key),
         };
-        files.problems.iter().for_each(|problem| tracing::warn!("{problem}"));
+        warnings.extend(files.problems.iter().cloned());
+        warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let overridden = rows.iter().filter(|row| RELOADABLE.contains(&row.key) && row.overrides_file());
         let notes = names.problem().into_iter().chain(is_credential.then_some(TOKEN_IS_A_CREDENTIAL));
         Ok(Reloaded {
@@ -226,7 +234,8 @@ impl Reloader {
             needs_restart: KEYS.iter().map(|key| key.path).filter(waits).map(str::to_owned).collect(),
             overridden: overridden.map(|row| format!("{} ({})", row.key, row.source)).collect(),
             subscribers,
-            warnings: notes.map(str::to_owned).chain(files.problems).collect(),
+            owner_rules: node.shown_owner_rules(),
+            warnings: notes.map(str::to_owned).chain(warnings).collect(),
         })
     }
 }
@@ -262,11 +271,12 @@ impl fmt::Display for Reloaded {
             ("changed", &self.changed),
             ("needs a restart", &self.needs_restart),
             ("not taken from the file", &self.overridden),
-            ("warning", &self.warnings),
         ];
         lists
             .iter()
             .filter(|(_, keys)| !keys.is_empty())
-            .try_for_each(|(title, keys)| write!(f, "\n{title}: {}", keys.join(", ")))
+            .try_for_each(|(title, keys)| write!(f, "\n{title}: {}", keys.join(", ")))?;
+        self.owner_rules.iter().try_for_each(|rules| write!(f, "\nproposals for {rules}"))?;
+        self.warnings.iter().try_for_each(|warning| write!(f, "\nwarning: {warning}"))
     }
 }

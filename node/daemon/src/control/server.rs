@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 use vault::{HistoryBackup, Vault};
 
 use super::reload::Reloader;
-use super::{Answer, Process, Request, SOCKET, drain, with_socket_path};
+use super::{Answer, Process, Request, SOCKET, drain, stop_warnings, with_socket_path};
 use crate::describe::Description;
 use crate::node::RunningNode;
 
@@ -139,6 +139,7 @@ impl ControlServer {
             Request::Drain { slots, timeout_s } => {
                 to_value(drain::wait(&self.node, slots, Duration::from_secs(timeout_s)).await?)?
             }
+            Request::StopWarnings => to_value(stop_warnings::of(&self.node))?,
             Request::History => match self.vault.get().cloned() {
                 Some(vault) => {
                     spawn_blocking(move || HistoryBackup::from_db(vault.slashing_db()).map(to_value))

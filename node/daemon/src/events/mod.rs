@@ -96,6 +96,12 @@ pub(crate) fn secret(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     Ok(Zeroizing::new(file.text.trim().to_owned()))
 }
 
+/// The warning for a secret that others can read. A pipe is not looked at, since it can be read only once.
+pub(crate) fn mode_warning(path: &Path) -> Option<String> {
+    let file = path.is_file().then(|| files::read_secret(path))?.ok()?;
+    file.check_mode(path, files::Secret::Password).ok()?
+}
+
 /// The bearer token in a file.
 pub fn token(path: &Path) -> anyhow::Result<Zeroizing<String>> {
     let text = secret(path)?;

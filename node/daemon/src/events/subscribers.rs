@@ -14,7 +14,7 @@ use events::delivery::{
 use serde::Deserialize;
 use url::Url;
 
-use super::secret;
+use super::{mode_warning, secret};
 use crate::errors::usage;
 
 const MAX_FILE: u64 = 1024 * 1024;
@@ -91,12 +91,28 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
 
 /// The secrets and certificates that the file names; none if it is unusable, which [`read`] reports.
 pub fn named_files(path: &Path) -> BTreeSet<PathBuf> {
+    let names = entries(path)
+        .flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
+    names.flatten().map(|name| resolve_path(path.parent().unwrap_or(path), &name)).collect()
+}
+
+/// What [`read`] logs of the file and its secrets.
+pub(crate) fn warnings(path: &Path) -> Vec<String> {
+    let dir = path.parent().unwrap_or(path);
+    let mut lines = Vec::new();
+    for entry in entries(path) {
+        lines.extend(entry.checksum_warnings());
+        let secrets = [entry.secret_file, entry.token_file, entry.password_file].into_iter().flatten();
+        lines.extend(secrets.filter_map(|name| mode_warning(&resolve_path(dir, &name))));
+    }
+    lines
+}
+
+/// The file's entries; none if it is unusable.
+fn entries(path: &Path) -> impl Iterator<Item = Entry> + use<> {
     let file: File =
         text::read(path, MAX_FILE).ok().and_then(|text| toml::from_str(&text).ok()).unwrap_or_default();
-    let entries = file.webhook.into_iter().chain(file.nats);
-    let names =
-        entries.flat_map(|entry| [entry.secret_file, entry.token_file, entry.password_file, entry.ca_file]);
-    names.flatten().map(|name| resolve_path(path.parent().unwrap_or(path), &name)).collect()
+    file.webhook.into_iter().chain(file.nats)
 }
 
 fn resolve_path(dir: &Path, file: &Path) -> PathBuf {
@@ -114,18 +130,18 @@ fn millis(key: &str, value: u64) -> anyhow::Result<Duration> {
 }
 
 impl Entry {
+    fn checksum_warnings(&self) -> impl Iterator<Item = String> {
+        let name = &self.name;
+        let owners = self.owners.iter().flat_map(|text| text.split(','));
+        owners.filter(|owner| has_bad_checksum(owner)).map(move |owner| {
+            format!("owner with a wrong checksum in subscriber {name:?}: copy {owner} again, or its events may be missed")
+        })
+    }
+
     fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
         ensure!(is_name(&self.name), "invalid name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(self.attempts != Some(0), "attempts must be at least 1");
-        for owner in
-            self.owners.iter().flat_map(|text| text.split(',')).filter(|owner| has_bad_checksum(owner))
-        {
-            tracing::warn!(
-                subscriber = self.name,
-                owner,
-                "owner with a wrong checksum: copy it again, or its events may be missed"
-            );
-        }
+        self.checksum_warnings().for_each(|warning| tracing::warn!("{warning}"));
         let filter = FilterText {
             types: self.types.join(","),
             validators: self.validators.join(","),

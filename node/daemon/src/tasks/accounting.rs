@@ -12,6 +12,7 @@
 
 #[cfg(test)]
 mod chain_tests;
+mod earnings;
 mod outlook;
 mod weights;
 
@@ -91,6 +92,7 @@ struct Accounts {
 pub struct Accounting {
     accounts: Arc<Mutex<Accounts>>,
     selected: Arc<Mutex<SelectedValidators>>,
+    earnings: Arc<Mutex<earnings::Earnings>>,
 }
 
 impl Accounting {
@@ -165,6 +167,9 @@ impl Accounting {
                             .await?
                     }
                 };
+                if let Some(operator) = selection.operator(&registry.set()) {
+                    self.read_earnings(&open, operator, round).await;
+                }
                 self.read(&open, &rules, round).await.map(|is_whole| is_whole.then_some(open))
             };
             match Box::pin(read).await {

@@ -1,6 +1,7 @@
 //! Log lines that show on their own whether the node works: each change of readiness, and a summary of each
 //! slot or epoch.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -8,6 +9,7 @@ use common::time::unix_millis;
 use health::committee::State;
 use health::{Cause, Code, Fault, Report, Urgency};
 use journal::{DutyRole, Outcome};
+use operator::{RoleInclusion, UpcomingDuties};
 use tokio::task::spawn_blocking;
 use tracing::field::display;
 use types::Slot;
@@ -39,6 +41,8 @@ struct StatusLog {
     counted: Option<Slot>,
     /// Attestations since the last summary: submitted within their slot, and due.
     attested: (usize, usize),
+    /// The roles whose duties reach no block, as it was logged last.
+    not_included: BTreeSet<DutyRole>,
 }
 
 /// Runs until it is dropped.
@@ -111,6 +115,22 @@ impl StatusLog {
         }
     }
 
+    /// Logs when a role's duties begin to miss the chain, and when that ends.
+    fn log_inclusion(&mut self, roles: &[RoleInclusion]) {
+        let before = std::mem::take(&mut self.not_included);
+        for one in roles {
+            let Some(reason) = one.reason() else { continue };
+            self.not_included.insert(one.role);
+            if !before.contains(&one.role) {
+                let role = one.role.name();
+                tracing::warn!(name: common::NEVER_FOLDED, cause = %reason.code(), role, "{reason}. {}", reason.code().remedy());
+            }
+        }
+        for role in before.difference(&self.not_included) {
+            tracing::info!(role = role.name(), "submitted duties reach blocks again, or there are none");
+        }
+    }
+
     /// Counts the attestations of `slot`, and logs a summary if one is due.
     fn count(&mut self, node: &RunningNode, known: &Known, slot: Slot, report: &Report) {
         let overview = node.overview.load_full();
@@ -120,6 +140,7 @@ impl StatusLog {
             self.attested.1 += 1;
         }
         let (status, rules) = (node.conductor().unwrap_or_default(), &known.clock.rules().network);
+        self.log_inclusion(&status.inclusion);
         // An observer learns how a duty ended only in a later slot.
         let is_observer = known.selection.is_observer();
         let is_busy =
@@ -132,7 +153,10 @@ impl StatusLog {
         let (attested, due) = std::mem::take(&mut self.attested);
         let states =
             || status.committees.iter().map(|one| one.health.state).filter(|state| *state != State::Idle);
-        let proposals = overview.map(|overview| overview.upcoming_duties().proposals).unwrap_or_default();
+        let unjudged = states().filter(|state| *state == State::Unknown).count();
+        let UpcomingDuties { proposals, sync_committees, .. } =
+            overview.map(|overview| overview.upcoming_duties()).unwrap_or_default();
+        let seated = sync_committees.iter().find(|(slots, _)| slots.contains(&slot));
         tracing::info!(
             slot = is_by_slot.then_some(slot.get()),
             epoch = (!is_by_slot).then(|| rules.epoch_of(slot).get()),
@@ -142,6 +166,9 @@ impl StatusLog {
             committees = of(states().filter(|state| state.works()).count(), states().count()),
             peers = *known.network.connected().borrow(),
             next_block = proposals.iter().map(|(at, ..)| at.get()).find(|next| *next > slot.get()),
+            sync_seats = seated.map(|(_, members)| members.len()).filter(|seats| *seats > 0),
+            not_included = not_included(&status.inclusion).map(display),
+            committees_not_known = (unjudged > 0).then_some(unjudged),
             also = other_causes(report).map(display),
             "summary"
         );
@@ -151,9 +178,18 @@ impl StatusLog {
 fn status_word(node: &RunningNode, report: &Report) -> &'static str {
     match report.causes.first().filter(|_| !report.is_ready()) {
         Some(first) => first.code.name(),
-        None if node.standby.as_ref().is_some_and(|member| !member.status().is_active) => "standing_by",
+        None if node.is_standing_by() => "standing_by",
         None => "ready",
     }
+}
+
+/// For each role with duties that reached no block: these, and all that were judged.
+fn not_included(roles: &[RoleInclusion]) -> Option<String> {
+    let part = |one: &RoleInclusion| {
+        format!("{}:{}/{}", one.role.name(), one.missed, one.missed.saturating_add(one.included))
+    };
+    let parts: Vec<_> = roles.iter().filter(|one| one.missed > 0).map(part).collect();
+    (!parts.is_empty()).then(|| parts.join(","))
 }
 
 /// Codes of the root causes that need attention, except the one in the status.

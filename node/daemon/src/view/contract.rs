@@ -7,6 +7,7 @@ use api::{Cluster, DeclaredFee, OnChain, Operator, RegisteredValidator, Validato
 use api_client::GWEI_PER_ETHER;
 use operator::Overview;
 use registry::{Problem, RegistryStatus, ValidatorRow};
+use staking::chain::Money;
 use types::{CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
 
 use super::{exits, hex};
@@ -92,10 +93,19 @@ impl Known {
                 block,
                 problem: account.problem,
                 stake_problem: state.stake_problem,
-                committee: None,
+                ..Cluster::default()
             }
         };
         self.cluster_states(&set).map(describe).collect()
+    }
+
+    pub(super) fn earnings(&self) -> Option<api::Earnings> {
+        let (block, amounts) = self.accounting.earnings(self.operator()?)?;
+        let earned = |money: Money| api::Earned {
+            asset: money.asset.name().to_owned(),
+            amount: money.units.to_string(),
+        };
+        Some(api::Earnings { block, amounts: amounts.into_iter().map(earned).collect() })
     }
 
     pub(super) fn operators(&self, overview: Option<&Overview>) -> Vec<Operator> {

@@ -15,6 +15,16 @@ pub(super) fn status(results: &operator::DutyOutcomes) -> api::Results {
     }
 }
 
+pub(super) fn inclusion(role: &operator::RoleInclusion) -> api::Inclusion {
+    const LISTED_VALIDATORS: usize = 16;
+    api::Inclusion {
+        role: role.role.name().to_owned(),
+        included: role.included,
+        missed: role.missed,
+        validators: role.validators.iter().take(LISTED_VALIDATORS).map(|index| index.get()).collect(),
+    }
+}
+
 /// Status text of an active validator whose share may be unable to sign. The conductor only counts such
 /// shares, without naming them.
 pub(super) fn active(conductor: &operator::Status, is_observer: bool) -> Option<String> {

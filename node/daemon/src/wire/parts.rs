@@ -34,7 +34,7 @@ use crate::tasks::operator_task::{OperatorParts, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
 use crate::tasks::spare_clients::SpareClients;
 use crate::tasks::standby_group::Candidate;
-use crate::tasks::{ceremonies, journal_upkeep, takeover};
+use crate::tasks::{ceremonies, journal_upkeep, next_sync_committee, takeover};
 use crate::traces::{self, Exporter, Receivers};
 use crate::{audit, events, rewards, score};
 
@@ -292,6 +292,10 @@ impl<'a> Wiring<'a> {
         let urls = || self.reloadable.execution_urls.clone();
         let rules = || Arc::clone(&self.setup.rules);
         self.tasks.start("rewards", |stop| rewards::run(Arc::clone(self.node), urls(), stop));
+        self.tasks.start_cancellable(
+            "next sync committee",
+            next_sync_committee::run(Arc::clone(self.node), rules()),
+        );
         let with_queues = self.setup.config.beacon.read_queues;
         let stakes = accounting.clone().follow_stakes(
             beacon,

@@ -160,6 +160,9 @@ pub(super) fn example(code: Code) -> Reason {
         C::SubnetNoMesh => R::SubnetNoMesh { detail },
         C::OthersHoldUpDuties => R::OthersHoldUpDuties { failures, operators: operators(&[3, 4]) },
         C::DutiesHeldUp => R::DutiesHeldUp { failures },
+        C::DutiesNotIncluded => {
+            R::DutiesNotIncluded { duties: "attestations", missed: 7, judged: 9, validators: vec![4, 5] }
+        }
         C::MovedValidatorsWait => R::MovedValidatorsWait { count },
         C::NewcomersLivenessUnknown => R::NewcomersLivenessUnknown,
         C::DoppelgangerNewcomers => R::DoppelgangerNewcomers { watched, alive },

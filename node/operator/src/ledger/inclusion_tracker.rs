@@ -328,6 +328,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_past_orphan_depth(*slot)) {
             self.ledger.update_slot_records(slot, |entry, _| flag_orphaned_proposal(&mut entry.record));
         }
+        self.ledger.judge_inclusion(due, now, self.clock.slots_per_epoch());
         let mut unwritten = self.ledger.unwritten_slots(now.saturating_sub(SETTLE_SLOTS));
         unwritten.retain(|(slot, committee)| !self.awaits_payment_check(*slot, *committee));
         unwritten

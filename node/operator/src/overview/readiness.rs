@@ -6,6 +6,7 @@ use health::{Failures, Reason};
 use journal::Party;
 
 use super::Status;
+use crate::ledger::recent_inclusion::RoleInclusion;
 use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::slowness::SlowDependency;
 
@@ -23,6 +24,7 @@ impl Status {
         reasons.extend(self.slow_service_problem());
         reasons.extend(self.own_failures_problem());
         reasons.extend(self.peer_failures_problem());
+        reasons.extend(self.inclusion.iter().filter_map(RoleInclusion::reason));
         reasons.extend(self.committee_problems());
         reasons
     }
@@ -73,7 +75,7 @@ impl Status {
             (_, why) => reasons.extend(why.map(|why| Reason::ValidatorsNotRefreshed { why })),
         }
         reasons.extend(self.unknown_duties.map(|kind| Reason::DutiesRefused { kind }));
-        reasons.extend((!self.duties_known).then_some(Reason::DutiesUnknown));
+        reasons.extend((!self.duties_known && !self.was_just_idle).then_some(Reason::DutiesUnknown));
         reasons
     }
 
@@ -97,9 +99,12 @@ impl Status {
         let needs_peers = self.own_validators > 0;
         let is_in_vain = needs_peers && peers > 0 && self.searches_in_vain && self.silent_until.is_none();
         let is_starting = self.searching.is_some() && !self.searches_in_vain;
-        let alone = if is_starting && !self.has_worked { Reason::SeekingPeers } else { Reason::NoPeers };
+        let is_seeking = (is_starting && !self.has_worked) || self.has_just_searched;
+        let alone = if is_seeking { Reason::SeekingPeers } else { Reason::NoPeers };
+        // The first validator makes the node leave its peers for a search, before it has any duty to lose.
+        let is_settling = self.was_just_idle && !self.searches_in_vain;
         let found = [
-            (needs_peers && peers == 0).then_some(alone),
+            (needs_peers && peers == 0 && !is_settling).then_some(alone),
             is_in_vain.then_some(Reason::DuplicateCheckInconclusive),
             is_starting.then_some(Reason::DuplicateCheck),
         ];
@@ -270,6 +275,26 @@ mod tests {
                 "{report:?}"
             );
         }
+    }
+
+    #[test]
+    fn neither_the_first_validator_nor_the_end_of_a_search_is_an_alarm() {
+        let first = Status { was_just_idle: true, has_worked: true, duties_known: false, ..ready() };
+        for searching in [None, Some(0)] {
+            assert!(report(&Status { searching, ..first.clone() }, 0).is_ready());
+        }
+        assert!(report(&Status { searches_in_vain: true, ..first }, 0).has(Code::NoPeers));
+        let searched = Status { has_just_searched: true, has_worked: true, ..ready() };
+        assert_eq!(report(&searched, 0).causes[0].code, Code::SeekingPeers);
+    }
+
+    #[test]
+    fn duties_that_reach_no_block_are_a_cause_that_leaves_the_node_ready() {
+        let validators = vec![types::ValidatorIndex(7)];
+        let seat =
+            RoleInclusion { role: journal::DutyRole::SyncCommittee, included: 0, missed: 9, validators };
+        let report = report(&Status { inclusion: [seat].into(), ..ready() }, 3);
+        assert!(report.is_ready() && report.has(Code::DutiesNotIncluded), "{report:?}");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use beacon::{BeaconError, BeaconNodes};
 use types::rules::NetworkRules;
 use types::{CommitteeId, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 
@@ -28,6 +29,26 @@ impl Overview {
         let network = &self.clock.rules().network;
         collect_upcoming_duties(&self.duty_cache, network, self.clock.slot(), committee_of)
     }
+
+    /// Looks up our seats in the next sync committee, unless they are known. The chain fixes them a whole
+    /// period ahead, long before duties need them.
+    ///
+    /// # Errors
+    /// No beacon node tells.
+    pub async fn foresee_sync_committee(&self, beacon: &BeaconNodes) -> Result<(), BeaconError> {
+        let epoch = self.clock.epoch();
+        let length = self.clock.rules().network.preset.epochs_per_sync_committee_period();
+        let period = self.clock.sync_period_of(epoch).saturating_add(1);
+        let asked =
+            self.statuses.own_indices(&self.directory.load(), |status| status.syncs_in(epoch, length));
+        if asked.is_empty() || self.duty_cache.has_foreseen_sync_duties(period, &asked) {
+            return Ok(());
+        }
+        let first = Epoch(period.saturating_mul(length));
+        let seats = beacon.sync_duties(first, &Vec::from_iter(asked.clone())).await?;
+        self.duty_cache.put_foreseen_sync_duties(period, asked, seats.duties);
+        Ok(())
+    }
 }
 
 /// Collects upcoming duties. `committee_of` returns `None` for validators that this node does not serve.
@@ -51,10 +72,8 @@ fn collect_upcoming_duties(
     let (period, length) =
         (network.sync_period_of(current), network.preset.epochs_per_sync_committee_period());
     let start = |period: u64| network.first_slot(Epoch(period.saturating_mul(length)));
-    for period in
-        [period, period.saturating_add(1)].into_iter().filter(|period| duties.has_sync_period(*period))
-    {
-        let sync_duties = duties.own_sync_duties(period);
+    for period in [period, period.saturating_add(1)] {
+        let Some(sync_duties) = duties.known_sync_duties(period) else { continue };
         let own = sync_duties.into_iter().filter(|duty| committee_of(&duty.public_key).is_some());
         let mut members: Vec<_> = own.map(|duty| duty.validator_index).collect();
         members.sort_unstable();
@@ -112,6 +131,9 @@ mod tests {
         };
         duties.put_sync_duties(0, BTreeSet::new(), vec![seat(11)]);
         assert_eq!(ahead(&duties).sync_committees, [(Slot(0)..=Slot(8_191), vec![])]);
+        duties.put_foreseen_sync_duties(1, BTreeSet::new(), vec![seat(3)]);
+        assert_eq!(ahead(&duties).sync_committees[1].1, [ValidatorIndex(3)]);
+        assert!(duties.own_sync_duties(1).is_empty(), "no duty rests on what was foreseen");
         duties.put_sync_duties(1, BTreeSet::new(), vec![seat(5), seat(4)]);
         let next = (Slot(8_192)..=Slot(16_383), vec![ValidatorIndex(4), ValidatorIndex(5)]);
         assert_eq!(ahead(&duties).sync_committees[1], next);

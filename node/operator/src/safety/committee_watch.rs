@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::sync::Mutex;
 use health::committee::{Committee, Committees, Health, State};
 use types::{Address, CommitteeId, NetworkRules, Slot};
 
@@ -44,12 +45,18 @@ struct ValidatorCounts {
 pub(crate) struct CommitteeMonitor {
     latest: ArcSwap<(Slot, Arc<Committees>)>,
     acknowledged: ArcSwap<BTreeSet<CommitteeId>>,
+    last_idle: Mutex<Option<Slot>>,
 }
 
 impl CommitteeMonitor {
     /// Returns the slot of the last evaluation, and the committees' health at that slot.
     pub(crate) fn latest_health(&self) -> (Slot, Arc<Committees>) {
         (**self.latest.load()).clone()
+    }
+
+    /// Returns the last slot in which this node had no validator.
+    pub(crate) fn last_idle_slot(&self) -> Option<Slot> {
+        *self.last_idle.lock()
     }
 
     /// Sets the committees that the node's administrator has acknowledged as not working. Takes effect at the
@@ -62,6 +69,9 @@ impl CommitteeMonitor {
     /// alerts of committees that are expected to fail.
     pub(crate) fn update_health(&self, sources: HealthInputs<'_>, now: Slot) {
         let HealthInputs { rules, directory, quorums, ledger, .. } = sources;
+        if directory.own_validators().next().is_none() {
+            *self.last_idle.lock() = Some(now);
+        }
         let mut counts = count_validators(sources, now);
         let is_in_chain =
             |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|record| record.included.is_some());

@@ -27,8 +27,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use common::sync::Mutex;
@@ -160,7 +160,7 @@ pub(crate) struct DuplicateDetector {
     stage: Arc<watch::Sender<SearchStage>>,
     is_overdue: Arc<AtomicBool>,
     is_held: Arc<AtomicBool>,
-    has_worked: Arc<AtomicBool>,
+    first_search_end: Arc<OnceLock<Instant>>,
 }
 
 impl Default for DuplicateDetector {
@@ -171,7 +171,7 @@ impl Default for DuplicateDetector {
             stage: Arc::new(watch::Sender::new(SearchStage::Active)),
             is_overdue: Arc::default(),
             is_held: Arc::default(),
-            has_worked: Arc::default(),
+            first_search_end: Arc::default(),
         }
     }
 }
@@ -201,13 +201,20 @@ impl DuplicateDetector {
 
     /// Sets this node's stage in the search for a duplicate instance, and notifies the subscribers.
     pub(crate) fn set_stage(&self, stage: SearchStage) {
-        self.has_worked.fetch_or(stage == SearchStage::Active, Ordering::Relaxed);
+        if stage == SearchStage::Active {
+            self.first_search_end.get_or_init(Instant::now);
+        }
         self.stage.send_replace(stage);
     }
 
     /// Returns `true` if a search for a duplicate instance has finished since this process started.
     pub(crate) fn has_finished_search(&self) -> bool {
-        self.has_worked.load(Ordering::Relaxed)
+        self.first_search_end.get().is_some()
+    }
+
+    /// Returns how long ago the first search for a duplicate instance finished.
+    pub(crate) fn time_since_first_search(&self) -> Option<Duration> {
+        self.first_search_end.get().map(Instant::elapsed)
     }
 
     pub(crate) fn subscribe_to_stage(&self) -> watch::Receiver<SearchStage> {

@@ -124,6 +124,8 @@ struct CachedDuties {
     decisive: Option<(Epoch, Root)>,
     /// The sync committee duties of our validators, by period.
     periods: BTreeMap<u64, SyncPeriodEntry>,
+    /// Those of the next period, fetched long before it. They are only shown: duties rest on `periods`.
+    foreseen: Option<(u64, SyncPeriodEntry)>,
     /// The sync committee members among all validators on our subnets, by period.
     seated: BTreeMap<u64, IndexSet>,
 }
@@ -276,6 +278,24 @@ impl DutyCache {
         while cached.periods.len() > KEPT_PERIODS {
             evict_farthest_entry(&mut cached.periods, |other| other.abs_diff(period));
         }
+    }
+
+    /// Stores our validators' sync committee duties of a period that is still far away.
+    pub(crate) fn put_foreseen_sync_duties(&self, period: u64, indices: IndexSet, duties: Vec<SyncDuty>) {
+        self.write().foreseen = Some((period, SyncPeriodEntry { indices, duties }));
+    }
+
+    /// Returns `true` if the sync committee duties of `period` were foreseen for all these validators.
+    pub(crate) fn has_foreseen_sync_duties(&self, period: u64, indices: &IndexSet) -> bool {
+        let cached = self.read();
+        cached.foreseen.as_ref().is_some_and(|(of, page)| *of == period && page.indices.is_superset(indices))
+    }
+
+    /// Returns our validators' sync committee duties of `period`, if they were fetched or foreseen.
+    pub(crate) fn known_sync_duties(&self, period: u64) -> Option<Vec<SyncDuty>> {
+        let cached = self.read();
+        let foreseen = cached.foreseen.as_ref().filter(|(of, _)| *of == period).map(|(_, page)| page);
+        cached.periods.get(&period).or(foreseen).map(|page| page.duties.clone())
     }
 
     /// Adds validators to the known members of the period's sync committee.

@@ -20,8 +20,10 @@ const PARTIES = {
   committee: { fault: "not_known", codes: /^committee_never_decides/ },
   acknowledged: { fault: "nobody", codes: /^committee_acknowledged/ },
 };
+/** It tells of duties of earlier epochs, so it may come after any cause has gone, and stay into the next round. */
+const LATE = "duties_not_included";
 /** What passes by itself, and what does not say whose fault it is. */
-const NOBODY = ["starting", "connecting", "seeking_peers", "preparing", "stopping", "duplicate_check", "sitting_out", "registry_syncing", "recovering", "duties_unknown", "duties_failing", "duties_held_up", "no_committee_works"];
+const NOBODY = ["starting", "connecting", "seeking_peers", "preparing", "stopping", "duplicate_check", "sitting_out", "registry_syncing", "recovering", "duties_unknown", "duties_failing", "duties_held_up", "no_committee_works", LATE];
 const NO_FAULT = ["nobody", "not_known"];
 /** An alert that is not wanted has had its time after so many slots. */
 const QUIET_SLOTS = 8;
@@ -78,7 +80,8 @@ const firstOf = (reading) => (reading ? (reading.causes[0]?.code ?? "nothing") :
  */
 export function flawOf({ causes, isReady }, truth) {
   const [first] = truth.expected;
-  if (causes[0]?.code !== first.code) return `its first cause is ${causes[0]?.code ?? "none"}`;
+  const leading = causes.find(({ code }) => code !== LATE);
+  if (leading?.code !== first.code) return `its first cause is ${leading?.code ?? "none"}`;
   for (const { code, party, operators = [] } of truth.expected) {
     const roots = causes.filter((cause) => cause.code === code && cause.isRoot);
     if (roots.length === 0) return `${code} is no root cause`;
@@ -103,6 +106,9 @@ function isJust({ code, fault, operators = [] }, operator, truths) {
   return (party ? guilty.includes(party) : NOBODY.includes(code)) && isRightFault && operators.every((other) => absent.includes(other));
 }
 
+/** @param {Alert} alert */
+const isLateTicket = ({ severity, codes }) => severity !== "page" && codes.includes(LATE);
+
 /**
  * Each time that an alert began to fire.
  * @param {Round} round
@@ -111,7 +117,7 @@ function isJust({ code, fault, operators = [] }, operator, truths) {
 function onsetsOf({ before, looks }) {
   return looks.flatMap(({ at, alerts }, index) => {
     const earlier = (looks[index - 1]?.alerts ?? before).filter(({ isFiring }) => isFiring).map(({ id }) => id);
-    return alerts.filter(({ id, isFiring }) => isFiring && !earlier.includes(id)).map((alert) => ({ ...alert, at }));
+    return alerts.filter((alert) => alert.isFiring && !earlier.includes(alert.id) && !isLateTicket(alert)).map((alert) => ({ ...alert, at }));
   });
 }
 
@@ -168,7 +174,7 @@ export function leftOf({ statuses, alerts }, operator, truths) {
   const isExcused = (/** @type {Alert} */ { codes }) => lasting.some(({ absent }) => absent.length > 0) && codes.every((code) => isJust({ code }, operator, lasting));
   // A ticket without a code may wait for hours, on the figures of the last 64 slots.
   const isOverlooked = (/** @type {Alert} */ alert) => alert.severity !== "page" && ((!alert.isFiring && alert.codes.length === 0) || isExcused(alert));
-  const raised = alerts.filter((alert) => alert.operator === operator && !OF_THE_PAST.includes(alert.name) && !isOverlooked(alert));
+  const raised = alerts.filter((alert) => alert.operator === operator && !OF_THE_PAST.includes(alert.name) && !isOverlooked(alert) && !isLateTicket(alert));
   return [...(status.isReady ? [] : ["not ready"]), ...causes, ...raised.map(({ name }) => name)];
 }
 

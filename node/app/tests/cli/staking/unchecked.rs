@@ -198,6 +198,8 @@ fn an_operator_names_its_fee_and_sees_it_by_the_year() {
     assert!(forgotten.code == 2 && (forgotten.stderr + &forgotten.stdout).contains("--fee"));
     let shown = chain.ok(&format!("{register} --fee 1gwei"));
     assert_eq!(units(&shown["fee_per_year"]), U256::from(FEE * 7200 * 365));
+    assert_eq!(shown["is_private"], false);
+    assert_eq!(chain.ok(&format!("{register} --fee 1gwei --private"))["is_private"], true);
     chain.ok("operator fee declare --id 2 --fee 0 --signer-key-file operator");
     let execution = chain.ok("operator fee execute --id 2 --calldata");
     assert!(execution["action"].to_string().contains("0 ETH a year"), "{execution}");

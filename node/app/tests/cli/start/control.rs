@@ -75,6 +75,35 @@ fn a_reload_changes_all_or_nothing() {
 }
 
 #[test]
+fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
+    let place = place_with(&node::start(), &node::start_chain(0, 20));
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let mut node = Node::start(&place);
+    node.until("listening for P2P connections");
+    let miscased = "0x70997970c51812dc3A010C7d01b50e0d17dc79C8";
+    let hook = format!(
+        "name = 'a'\nurl = 'http://127.0.0.1:1'\nallow_private = ['127.0.0.1']\nsecret_file = 'secret'\nowners = ['{miscased}']"
+    );
+    place.write("hooks.toml", &format!("[[webhook]]\n{hook}\ntypes = ['validator.slashed']"), 0o600);
+    place.write("secret", &"QUJD".repeat(11), 0o644);
+    let rule = format!("[[proposals.owners]]\nowner = '0x{}'\ngas_limit = 60", "ab".repeat(20));
+    let config = config.replace("[api]\nlisten", "[api]\nlisten = '0.0.0.0'\n# listen");
+    let more = format!("[events]\nsubscribers_file = 'hooks.toml'\n[proposals]\ndelay_ms = 900\n{rule}");
+    place.write("capstan.toml", &format!("{config}{more}"), 0o600);
+    let told = command(&place, &["reload"]);
+    let warnings: Vec<_> = told.stdout.lines().filter(|line| line.starts_with("warning: ")).collect();
+    for words in ["owners[0].gas_limit", "delay_ms", "beyond loopback", "wrong checksum", "chmod 600"] {
+        assert!(warnings.iter().any(|line| line.contains(words)), "{words}: {}{}", told.stdout, told.stderr);
+    }
+    node.until("owners[0].gas_limit");
+    while node.status()["registry"]["block_time"].is_null() {
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+    assert!(command(&place, &["reload"]).stdout.contains("gas_limit=60 (0 validators)"));
+    assert_eq!(node.status()["owner_rules"][0]["validators"], 0);
+}
+
+#[test]
 fn a_faulty_file_of_names_stops_neither_the_start_nor_a_reload() {
     let place = place_with(&node::start(), nowhere());
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();

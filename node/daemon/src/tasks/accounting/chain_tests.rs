@@ -124,3 +124,30 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
     assert!(accounts.stake_problem().is_some());
     assert_eq!(outlook_in(200).await.expected, Some(2_048), "the last reading stands");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn earnings_grow_and_fall_with_a_withdrawal() {
+    let world = World::start(&[]);
+    for operator in &OPERATORS[..4] {
+        let key = operator.public_key().to_base64();
+        administer(&world, &call::operator::register(&key, U256::from(1_000_000_000), false).calldata).await;
+    }
+    administer(&world, &[&keccak256("setAccounting(bool)")[..4], &U256::ONE.to_be_bytes::<32>()].concat())
+        .await;
+    world.register(&world.split(&[1]).await).await;
+    let client = world.registry().await;
+    let accounts = Accounting::default();
+    let operator = OperatorId(1);
+    assert_eq!(accounts.earnings(operator), None, "not read is not 0");
+    let earned_in = async |round| {
+        accounts.read_earnings(&client, operator, round).await;
+        accounts.earnings(operator).unwrap().1[0].units
+    };
+    let first = earned_in(1).await;
+    world.anvil.rpc.call("anvil_mine", &json!(["0x10"]));
+    assert_eq!(earned_in(2).await, first, "once an epoch");
+    assert_eq!(earned_in(100).await, first + U256::from(16_000_000_000_u64));
+    administer(&world, &call::operator::withdraw_earnings(1, None).calldata).await;
+    assert_eq!(earned_in(200).await, U256::ZERO);
+    assert_eq!(accounts.earnings(OperatorId(2)), None);
+}

@@ -243,6 +243,7 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     assert_eq!(warnings(&ledger, 104), "", "slot 104 is not an epoch old");
     tracker.on_slot(Slot(115));
     assert_eq!((warnings(&ledger, 104).as_str(), included(&ledger, 103)), ("not_included", Some(104)));
+    assert_eq!(ledger.recent_inclusion()[0].missed, 1);
     let figures = ledger.duty_metrics();
     let role = journal::DutyRole::Attester;
     assert_eq!(figures.warned, [((role, "not_included".to_owned()), 1)].into());

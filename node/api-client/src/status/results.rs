@@ -1,0 +1,51 @@
+//! The node's verdict, and what its work came to.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Whether somebody has to look at a node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Condition {
+    /// It is ready, its committees are judged, and no cause needs a person.
+    Well,
+    /// It is ready and no cause needs a person, but its duties have not begun, or a committee is not judged
+    /// yet.
+    #[default]
+    NotKnown,
+    /// It is ready, and a cause has the urgency `ticket` or `page`.
+    NeedsAttention,
+    /// It is not ready.
+    NotReady,
+}
+
+/// What the chain did with the recently submitted duties of one role.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Inclusion {
+    /// `attester`, `sync_committee`, `proposer` or `voluntary_exit`. Blocks do not show other duties.
+    pub role: String,
+    /// Duties that are in a block.
+    pub included: u64,
+    /// Duties that reached no block.
+    pub missed: u64,
+    /// The first 16 validators behind the cause `duties_not_included`; empty if the role does not have it.
+    pub validators: Vec<u64>,
+}
+
+/// An operator's fees that are earned and not withdrawn.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Earnings {
+    /// The block at which they were read.
+    pub block: u64,
+    /// One amount for each currency of the contract.
+    pub amounts: Vec<Earned>,
+}
+
+/// Earnings in one currency.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Earned {
+    /// `ETH` or `SSV`.
+    pub asset: String,
+    /// A decimal string, in wei or the token's smallest unit.
+    pub amount: String,
+}
