@@ -78,6 +78,8 @@ pub(crate) struct Publication {
     pub messages: Vec<(Topic, Bytes)>,
     /// Whether they may wait briefly, to share a write.
     pub can_wait: bool,
+    /// Whether they are sent even if they were published before.
+    pub is_repeat: bool,
     pub reply: oneshot::Sender<Vec<Published>>,
 }
 
@@ -132,8 +134,23 @@ impl NetworkHandle {
     /// Like [`Self::publish`] for a batch, in one request to the network's thread; results are in order. With
     /// `can_wait`, the messages are sent within 10 ms, batched with others. The call does not wait for that.
     pub async fn publish_all(&self, messages: Vec<(Topic, Bytes)>, can_wait: bool) -> Vec<Published> {
+        self.request_publication(messages, can_wait, false).await
+    }
+
+    /// Like [`Self::publish_all`], but also sends messages that were published before, for the peers that have
+    /// connected since. The others drop them as duplicates, without a penalty.
+    pub async fn publish_again(&self, messages: Vec<(Topic, Bytes)>) -> Vec<Published> {
+        self.request_publication(messages, true, true).await
+    }
+
+    async fn request_publication(
+        &self,
+        messages: Vec<(Topic, Bytes)>,
+        can_wait: bool,
+        is_repeat: bool,
+    ) -> Vec<Published> {
         let ((reply, answer), count) = (oneshot::channel(), messages.len());
-        let error = match self.publications.try_send(Publication { messages, can_wait, reply }) {
+        let error = match self.publications.try_send(Publication { messages, can_wait, is_repeat, reply }) {
             Ok(()) => match answer_or_stop(answer, &self.publications).await {
                 Some(outcomes) => return outcomes,
                 None => PublishError::Stopped,

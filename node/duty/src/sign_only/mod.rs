@@ -13,7 +13,7 @@
 //! * Partial signatures are stored by signing root, even before the duty begins here and for roots other than
 //!   ours. Operators send them only once, so early ones must count later.
 //! * Proposer preferences can be signed again after a reorg changes the block that they depend on. The same
-//!   preferences are never signed twice, nor more than four different ones: peers penalise both.
+//!   preferences are never signed twice, nor more than four different ones: peers ignore both.
 //! * Operators who signed other preferences are reported only after the slot, since they may sign again until
 //!   then.
 //! * A payload attestation is signed at most once per slot.

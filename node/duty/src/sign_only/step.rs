@@ -82,6 +82,16 @@ impl SignOnlyRunner {
         });
         self.asked = asked.collect::<Result<_>>()?;
         self.begun = true;
+        out.extend(self.request_signatures().map(Effect::Sign));
+        let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
+        self.request_recombination(quorate, out);
+        Ok(())
+    }
+
+    /// Returns a request for the partial signatures that the duty needs and that are neither made nor
+    /// requested, or `None` if there are none. After the duty's start, these are the proposer preferences and
+    /// authorisations that our key share did not sign, as while a remote signer was down.
+    pub fn request_signatures(&mut self) -> Option<ShareSignRequest> {
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
         let is_at_limit = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
         let is_left_out = |asked: &MessageToSign| {
@@ -92,12 +102,7 @@ impl SignOnlyRunner {
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
-        if !tasks.is_empty() {
-            out.push(Effect::Sign(ShareSignRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
-        }
-        let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
-        self.request_recombination(quorate, out);
-        Ok(())
+        (!tasks.is_empty()).then_some(ShareSignRequest { stage: Stage::Pre, slot: self.duty.slot, tasks })
     }
 
     /// Called when our key share has signed. Broadcasts its partial signatures, in one message per partial
@@ -122,7 +127,12 @@ impl SignOnlyRunner {
                 Ok(signature) => {
                     entries.push((asked.kind, bundle::new_partial(signer, asked.id, *signature)));
                 }
-                Err(withheld) => self.parts.withheld = Some(*withheld),
+                Err(withheld) => {
+                    self.parts.withheld = Some(*withheld);
+                    if self.duty.role == BeaconRole::ProposerPreferences {
+                        self.signed.remove(&asked.id);
+                    }
+                }
             }
         }
         for kind in SIGNATURE_TYPES {

@@ -1,6 +1,6 @@
 //! Our messages that were published while their topic had no peer: they are sent when one subscribes.
 //!
-//! No operator sends a message twice, so a short outage or a fresh start would otherwise cost a duty.
+//! Operators send most messages only once, so a short outage or a fresh start would otherwise cost a duty.
 //! Messages expire after [`MAX_AGE`].
 //!
 //! **Bound**: [`MAX_MESSAGES`] messages and [`MAX_BYTES`] bytes; the oldest are dropped.

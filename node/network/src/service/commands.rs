@@ -23,7 +23,11 @@ use crate::topic::Topic;
 
 impl Service {
     pub(super) fn publish(&mut self, publication: Publication) {
-        let (Publication { messages, can_wait, reply }, now) = (publication, Instant::now());
+        let Publication { messages, can_wait, is_repeat, reply } = publication;
+        let now = Instant::now();
+        if is_repeat {
+            messages.iter().for_each(|(topic, data)| self.router.lock().forget(*topic, data));
+        }
         let send = |(topic, data)| {
             let outcome = self.send(topic, data, now);
             if outcome == Err(PublishError::NoPeers) {

@@ -22,7 +22,7 @@ use crate::committee::aggregates::AggregatesToFetch;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::outcomes::FailedDuties;
 use crate::committee::duties::run::DataArrival;
-use crate::committee::messages::broadcast::{Broadcaster, OutgoingMsg};
+use crate::committee::messages::broadcast::{Broadcaster, OutgoingMsg, Publishing};
 use crate::committee::messages::outbox::Outbox;
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::committee::{Context, DutyId, DutyRun, WeakMailbox};
@@ -36,7 +36,7 @@ pub(crate) struct EffectExecutor {
     pub context: Arc<Context>,
     pub mailbox: WeakMailbox,
     pub decided: Arc<DecidedAttestations>,
-    broadcaster: Broadcaster,
+    pub broadcaster: Broadcaster,
     pub outbox: Outbox,
     pub exits: UnfinishedExits,
     pub failed: FailedDuties,
@@ -121,7 +121,8 @@ impl EffectExecutor {
             Effect::PublishDecided(message) => {
                 // Ignore a failure to publish the QBFT decided message. The other operators do not depend on
                 // it, because each builds its own from the commit messages.
-                let _is_published = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
+                let _is_published =
+                    self.broadcaster.publish(vec![(id.slot, &message)], Publishing::Now).await;
             }
             Effect::SignCommitteeDuty(request) => self.sign_committee_duty(run, request),
             Effect::Sign(request) => self.request_partials(run, request),

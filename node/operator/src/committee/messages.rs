@@ -4,3 +4,4 @@ pub(crate) mod broadcast;
 pub(crate) mod early;
 pub(crate) mod outbox;
 pub(crate) mod unfinished_exits;
+mod unsent_preferences;

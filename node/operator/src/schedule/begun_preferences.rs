@@ -1,9 +1,9 @@
 //! Tracks the proposer preferences duties that have been started. Each is started once, and again only if its
-//! dependent root changes, because peers penalise repeated messages.
+//! dependent root changes.
 //!
-//! Proposer preferences duties are not repeated after a restart. The duty journal on disk lists those that
-//! the previous run started. The journal lacks their dependent roots, so these duties are assumed to have
-//! used the current root.
+//! A restart repeats only the duties that had no quorum, since our message may never have left. Peers that
+//! have it ignore the copy. The duty journal on disk lists the finished duties, which are assumed to have used
+//! the current root.
 //!
 //! **Bound**: the proposals of two epochs.
 
@@ -39,7 +39,8 @@ impl StartedPreferences {
     /// Restores the set of started proposer preferences duties from the records returned by
     /// [`read_preference_records`].
     pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
-        Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
+        let finished = records.iter().filter(|record| !record.signed_preferences.is_empty());
+        Self(finished.map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
     /// Returns the `proposals` for which no proposer preferences duty has been started with the given
@@ -66,7 +67,8 @@ impl StartedPreferences {
 #[cfg(test)]
 mod tests {
     use journal::DutyRecord;
-    use types::{BeaconRole, CommitteeId, Epoch, PublicKeyBytes};
+    use types::beacon::gloas::preferences::ProposerPreferences;
+    use types::{Address, BeaconRole, CommitteeId, Epoch, PublicKeyBytes, SignatureBytes};
 
     use super::*;
 
@@ -91,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_earlier_process_began_is_not_begun_again_on_the_same_chain() {
+    fn what_an_earlier_process_finished_is_not_begun_again_on_the_same_chain() {
         let folder = tempfile::tempdir().unwrap();
         let log = DutyLog::open(folder.path()).unwrap();
         let record = |role, slot| {
@@ -103,11 +105,24 @@ mod tests {
             );
             DutyRecord::open(Epoch(slot / 32), CommitteeId([3; 32]), &duty).unwrap()
         };
-        log.write(&[record(BeaconRole::ProposerPreferences, 95), record(BeaconRole::Proposer, 94)]).unwrap();
+        let message = ProposerPreferences {
+            dependent_root: Root::repeat_byte(1),
+            proposal_slot: Slot(95),
+            validator_index: ValidatorIndex(7),
+            fee_recipient: Address::ZERO,
+            target_gas_limit: 36_000_000,
+        };
+        let mut finished = record(BeaconRole::ProposerPreferences, 95);
+        finished.signed_preferences.push(message.sign(SignatureBytes([1; 96])));
+        let unfinished = record(BeaconRole::ProposerPreferences, 93);
+        log.write(&[finished, unfinished, record(BeaconRole::Proposer, 94)]).unwrap();
         let network = NetworkRules::builtin("mainnet").unwrap();
         let mut preferences =
             StartedPreferences::from_records(&read_preference_records(&log, &network, Slot(40)));
-        assert_eq!(due(&mut preferences, 41, vec![proposal(1, 94), proposal(1, 95)]), [94]);
+        assert_eq!(
+            due(&mut preferences, 41, vec![proposal(1, 93), proposal(1, 94), proposal(1, 95)]),
+            [93, 94]
+        );
         assert_eq!(due(&mut preferences, 42, vec![proposal(2, 95)]), [95], "the chain has changed since");
     }
 }

@@ -93,6 +93,10 @@ impl NetworkHandle {
         messages.into_iter().map(|(topic, data)| world::with(|world| world.publish(topic, data))).collect()
     }
 
+    pub async fn publish_again(&self, messages: Vec<(Topic, Bytes)>) -> Vec<Result<(), PublishError>> {
+        self.publish_all(messages, true).await
+    }
+
     pub fn verdict(&self, receipt: Receipt, verdict: Verdict) {
         world::with(|world| world.judged(receipt, verdict));
     }

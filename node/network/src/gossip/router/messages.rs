@@ -234,6 +234,11 @@ impl Router {
         self.peers.values().for_each(|peer| peer.outbox.flush());
     }
 
+    /// Lets a message be published again.
+    pub(crate) fn forget(&mut self, topic: Topic, data: &[u8]) {
+        self.seen.remove(self.keys.of(topic, data));
+    }
+
     /// Queues our message for the mesh, topped up with other subscribers if the mesh is small. It is sent by
     /// the next [`Self::flush`] at latest.
     pub(crate) fn publish(

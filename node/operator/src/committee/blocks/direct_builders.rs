@@ -9,11 +9,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use beacon::{BuilderConfig, BuilderEntry, BuilderPreferences};
+use beacon::{BeaconNodes, BuilderConfig, BuilderEntry, BuilderPreferences};
 use common::sync::Mutex;
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 use types::{Slot, ValidatorIndex};
 
+use crate::clock::SlotClock;
 use crate::committee::Context;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::ledger::scope::DutyScope;
@@ -86,39 +87,49 @@ impl Context {
     /// later asked for a bid even if sending the preferences failed.
     pub(crate) fn store_builder_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.store(self.clock.slot(), validator, auth);
-        let (directory, slot) = (self.directory.load_full(), auth.message.slot);
+        let directory = self.directory.load_full();
         let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);
         let Some(own) = directory.own_validators().find(|own| is_proposer(&own.public_key)) else { return };
         let (proposer_pubkey, settings) = (own.public_key, self.proposals.for_owner(own.owner));
         for builder in settings.builders.iter().filter(|builder| builder.auth_data == auth.message.data) {
-            let told = [BuilderPreferences {
+            let told = BuilderPreferences {
                 proposer_pubkey,
                 url: builder.url.clone(),
                 auth: auth.clone(),
                 max_execution_payment: builder.max_execution_payment,
-            }];
-            let (beacon, clock, name) = (self.beacon.clone(), Arc::clone(&self.clock), builder.name.clone());
-            let url = builder.url.clone();
-            // Spawn one task per builder, so that an unresponsive builder does not delay the others. The task
-            // retries once per slot until the proposal's slot.
-            tokio::spawn(async move {
-                for attempt in 0..clock.rules().network.slots_per_epoch().saturating_mul(2) {
-                    let (error, is_final) = match beacon.submit_builder_preferences(&told).await {
-                        Ok(done) => (done.refused.first().map(|refused| refused.message.clone()), true),
-                        Err(error) => (Some(error.to_string()), error.is_final()),
-                    };
-                    if let Some(error) = error.filter(|_| attempt == 0) {
-                        // The beacon node's error may contain the builder's URL, including credentials.
-                        let error = error.replace(&url, &name);
-                        tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
-                    }
-                    if is_final || clock.slot().next() >= slot {
-                        return;
-                    }
-                    clock.sleep_to_mid_next_slot().await;
-                }
-            });
+            };
+            // One task per builder, so that an unresponsive builder does not delay the others.
+            let name = builder.name.clone();
+            tokio::spawn(tell_builder(self.beacon.clone(), Arc::clone(&self.clock), validator, name, told));
         }
+    }
+}
+
+/// Sends preferences to the builder `name`, once per slot until it has them or the proposal's slot comes.
+pub(crate) async fn tell_builder(
+    beacon: BeaconNodes,
+    clock: Arc<SlotClock>,
+    validator: ValidatorIndex,
+    name: String,
+    told: BuilderPreferences,
+) {
+    let slot = told.auth.message.slot;
+    for attempt in 0..clock.rules().network.slots_per_epoch().saturating_mul(2) {
+        // A refusal is not final: a beacon node gives it also while it cannot reach the builder.
+        let error = match beacon.submit_builder_preferences(std::slice::from_ref(&told)).await {
+            Ok(done) => done.refused.first().map(|refused| refused.message.clone()),
+            Err(error) => Some(error.to_string()),
+        };
+        let Some(error) = error else { return };
+        if attempt == 0 {
+            // The beacon node's error may contain the builder's URL, including credentials.
+            let error = error.replace(&told.url, &name);
+            tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
+        }
+        if clock.slot().next() >= slot {
+            return;
+        }
+        clock.sleep_to_mid_next_slot().await;
     }
 }
 

@@ -63,7 +63,7 @@ impl CommitteeTask {
     }
 
     /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops stale
-    /// buffered messages, and resends our partial signature of a voluntary exit if one is due.
+    /// buffered messages, and resends our partial signatures of exits and proposer preferences where due.
     pub(crate) async fn handle_slot_tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
         // This function runs a third into each slot, but the scheduler may skip slots. So look for overdue
@@ -82,6 +82,7 @@ impl CommitteeTask {
         let _unclaimed = self.early.take_for_created_duties(slot, |_| false);
         self.early.prune_before_slot(slot.saturating_sub(rules.slots_per_epoch()));
         self.resend_due_exit();
+        self.retry_preferences(slot);
     }
 
     /// Removes the state (`DutyRun`) of a duty that has ended, and writes the duty's records to disk.

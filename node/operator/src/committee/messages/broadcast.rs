@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use common::sync::Mutex;
 use duty::Warning;
 use journal::Party;
 use network::{PublishError, Topic};
@@ -19,11 +20,14 @@ use crate::state::urgency::{Pace, Urgency, Work};
 pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
 /// An outgoing SSV message that is not signed yet, and the duty that it belongs to.
+#[derive(Clone)]
 pub(crate) struct OutgoingMsg {
     pub id: DutyId,
     scope: DutyScope,
     message: qbft::UnsignedMessage,
     pub urgency: Urgency,
+    /// An earlier attempt to publish it failed.
+    pub is_repeat: bool,
 }
 
 impl OutgoingMsg {
@@ -34,6 +38,7 @@ impl OutgoingMsg {
             scope: run.scope,
             message,
             urgency: Urgency::of(run.id.role(), work, run.duty.rank),
+            is_repeat: false,
         }
     }
 
@@ -50,6 +55,16 @@ impl OutgoingMsg {
     }
 }
 
+/// How messages are handed to the network.
+#[derive(Clone, Copy)]
+pub(crate) enum Publishing {
+    Now,
+    /// They may wait a few milliseconds, to share a write.
+    Soon,
+    /// The same, and also if they were published before.
+    Again,
+}
+
 /// Our signed messages, to be fed back to their runners, which count them like any other operator's.
 pub(crate) type SignedMessages = Vec<(DutyId, SignedSsvMessage)>;
 
@@ -58,11 +73,19 @@ pub(crate) type SignedMessages = Vec<(DutyId, SignedSsvMessage)>;
 pub(crate) struct Broadcaster {
     committee: CommitteeId,
     context: Arc<Context>,
+    /// The messages of proposer preferences duties that failed to be signed or published, now or in an earlier
+    /// slot. They are taken in every slot.
+    unpublished: Arc<Mutex<Vec<OutgoingMsg>>>,
 }
 
 impl Broadcaster {
-    pub(crate) const fn new(committee: CommitteeId, context: Arc<Context>) -> Self {
-        Self { committee, context }
+    pub(crate) fn new(committee: CommitteeId, context: Arc<Context>) -> Self {
+        Self { committee, context, unpublished: Arc::default() }
+    }
+
+    /// Takes the messages of proposer preferences duties that are to be repeated.
+    pub(crate) fn take_unpublished(&self) -> Vec<OutgoingMsg> {
+        std::mem::take(&mut self.unpublished.lock())
     }
 
     /// Signs messages of one pace and publishes them with one request to the network. Returns all messages
@@ -70,19 +93,29 @@ impl Broadcaster {
     pub(crate) async fn broadcast(&self, all: Vec<OutgoingMsg>) -> SignedMessages {
         let pace = all.first().map_or(Pace::Soon, |one| one.urgency.pace);
         let (can_wait, ledger) = (pace == Pace::Deferrable, &self.context.ledger);
+        let has_repeat = all.iter().any(|one| one.is_repeat);
+        let mut unpublished: Vec<_> =
+            all.iter().filter(|one| one.id.role() == RunnerRole::ProposerPreferences).cloned().collect();
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
         while all.peek().is_some() {
             sent.extend(self.sign(all.by_ref().take(MESSAGES_PER_JOB).collect(), pace).await);
         }
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
-        for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, can_wait).await) {
+        let mode = match (has_repeat, can_wait) {
+            (true, _) => Publishing::Again,
+            (false, true) => Publishing::Soon,
+            (false, false) => Publishing::Now,
+        };
+        for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, mode).await) {
             if is_published {
                 let micros = self.context.micros_into_slot(id.slot);
                 ledger.record_message(id.slot, self.committee, message, micros);
+                unpublished.retain(|one| one.is_repeat || one.message.message != message.ssv_message);
             } else {
                 self.context.record_warning(*scope, Warning::NotPublished);
             }
         }
+        self.unpublished.lock().append(&mut unpublished);
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
@@ -128,7 +161,7 @@ impl Broadcaster {
     pub(crate) async fn publish(
         &self,
         messages: Vec<(Slot, &SignedSsvMessage)>,
-        can_wait: bool,
+        mode: Publishing,
     ) -> Vec<bool> {
         let (mut slots, mut encoded) = (Vec::new(), Vec::new());
         for (slot, message) in messages {
@@ -136,7 +169,12 @@ impl Broadcaster {
             slots.push(wire.is_some().then_some(slot));
             encoded.extend(wire.map(|(topic, bytes)| (topic, bytes.into())));
         }
-        let mut outcomes = self.context.network.publish_all(encoded, can_wait).await.into_iter();
+        let outcomes = match mode {
+            Publishing::Now => self.context.network.publish_all(encoded, false).await,
+            Publishing::Soon => self.context.network.publish_all(encoded, true).await,
+            Publishing::Again => self.context.network.publish_again(encoded).await,
+        };
+        let mut outcomes = outcomes.into_iter();
         let committee = self.committee;
         let mut is_published = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,

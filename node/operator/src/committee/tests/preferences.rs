@@ -82,7 +82,7 @@ async fn wishes_begin_anew_when_the_chain_changes_under_them_and_repeat_nothing(
     begin(&mut world, proposal, third).await;
     assert_eq!(signed(&mut world).await, Some(third));
 
-    // And back: peers count a repetition as an offence.
+    // And back: these are signed already.
     begin(&mut world, proposal, first).await;
     assert!(answer_within(&mut world, Duration::from_millis(500)).await.is_none());
 
@@ -90,4 +90,53 @@ async fn wishes_begin_anew_when_the_chain_changes_under_them_and_repeat_nothing(
     assert!(world.committee.runs.contains_key(&run));
     world.committee.open(CommitteeEvent::Tick { slot: proposal.next() }).await;
     assert!(!world.committee.runs.contains_key(&run));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_that_reached_no_peer_are_published_again_until_their_slot() {
+    let mut world = World::in_gloas().await;
+    let passed = world.slot.saturating_add(6);
+    let ahead = passed.saturating_add(2);
+    for proposal in [passed, ahead] {
+        begin(&mut world, proposal, Root::ZERO).await;
+        assert_eq!(signed(&mut world).await, Some(Root::ZERO));
+    }
+    // The network hands what it could not publish to the first peer that comes.
+    let mut first = Witness::of(&mut world).await;
+    assert_eq!(first.before_sentinels(&world).await.len(), 2);
+
+    for (slot, repeated) in [(world.slot, 2), (passed, 1), (ahead, 0)] {
+        let before = world.context.network.traffic().await.unwrap().messages_out;
+        world.committee.open(CommitteeEvent::Tick { slot }).await;
+        let after = world.context.network.traffic().await.unwrap().messages_out;
+        assert_eq!(after - before, repeated, "in slot {slot}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_that_were_published_at_once_are_not_repeated() {
+    let mut world = World::in_gloas().await;
+    let _peer = Witness::of(&mut world).await;
+    let proposal = world.slot.saturating_add(6);
+    begin(&mut world, proposal, Root::ZERO).await;
+    assert_eq!(signed(&mut world).await, Some(Root::ZERO));
+    world.committee.open(CommitteeEvent::Tick { slot: world.slot }).await;
+    assert_eq!(world.context.network.traffic().await.unwrap().messages_out, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_that_the_share_did_not_sign_are_signed_in_the_next_slot() {
+    let mut world = World::in_gloas().await;
+    let proposal = world.slot.saturating_add(6);
+    let id = begin(&mut world, proposal, Root::ZERO).await;
+    // In place of the share's answer.
+    while !matches!(world.inbox.recv().await.unwrap(), CommitteeEvent::Answer { .. }) {}
+    let object = Signable::Preferences(preferences(proposal, Root::ZERO));
+    let input = Input::ObjectsSigned(vec![(object, Err(duty::WithholdReason::Refused))]);
+    world.committee.open(CommitteeEvent::Answer { id, input }).await;
+
+    world.committee.open(CommitteeEvent::Tick { slot: world.slot }).await;
+    assert_eq!(signed(&mut world).await, Some(Root::ZERO));
+    world.committee.open(CommitteeEvent::Tick { slot: world.slot.next() }).await;
+    assert!(answer_within(&mut world, Duration::from_millis(500)).await.is_none());
 }

@@ -3,11 +3,12 @@
 use duty::collector::SignatureId;
 use duty::runner::{Signable, SignedDutyMessage, Submission};
 use test_support::beacon_node::Answer;
-use types::beacon::gloas::preferences::{ProposerPreferences, SignedProposerPreferences};
+use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences, SignedProposerPreferences};
 use types::{Address, SignatureBytes};
 
 use super::duplicate_instance::Believed;
 use super::*;
+use crate::committee::blocks::direct_builders::tell_builder;
 use crate::committee::submit::submit;
 use crate::ledger::scope::DutyScope;
 use crate::schedule::reminders::ProposerPrepResender;
@@ -93,4 +94,25 @@ async fn a_standby_tells_its_beacon_node_the_preferences_that_the_active_machine
 
     test_support::until("the beacon node is told", async || !node.seen(PREFERENCES).is_empty()).await;
     assert_eq!(standby.context.preferences.upcoming_preferences(standby.slot), [signed]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_are_offered_again_to_a_builder_that_was_not_reached() {
+    const PATH: &str = "/eth/v1/validator/builder_preferences";
+    let node = beacon_node(public(50)).await;
+    let refusal = r#"{"message":"failed","failures":[{"index":0,"message":"builder unreachable"}]}"#;
+    node.then(PATH, [Answer::Json(400, refusal.to_owned()), Answer::ok("")]);
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerHandle::default()).await;
+    let Context { beacon, clock, .. } = &*world.context;
+    beacon.chain().await.unwrap();
+    let data = ByteList::new(vec![1]).unwrap();
+    let told = beacon::BuilderPreferences {
+        proposer_pubkey: public(50),
+        url: "https://builder.example".to_owned(),
+        auth: BuilderRequestAuth { data, slot: world.slot.saturating_add(1_000) }
+            .sign(SignatureBytes([1; 96])),
+        max_execution_payment: 0,
+    };
+    tell_builder(beacon.clone(), Arc::clone(clock), VALIDATOR, "builder".to_owned(), told).await;
+    assert_eq!(node.seen(PATH).len(), 2);
 }
