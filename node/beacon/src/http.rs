@@ -20,7 +20,7 @@ use crate::http::clock_offset::{ClockOffset, Exchange, OffsetEstimate};
 use crate::http::error::{CallError, ItemFailure, SettingsError};
 use bytes::Bytes;
 use common::Secrets;
-use common::http::BodyError;
+use common::http::{BodyError, Pool};
 use common::sync::Mutex;
 use common::time::unix_micros;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue};
@@ -192,7 +192,7 @@ impl Request {
 /// One beacon node's connections.
 #[derive(Debug, Clone)]
 pub struct Http {
-    client: Client,
+    pool: Arc<Pool>,
     address: Address,
     secrets: Arc<Secrets>,
     in_flight: Arc<Semaphore>,
@@ -207,22 +207,19 @@ impl Http {
     /// # Errors
     /// The client cannot be built.
     pub fn new(base: &Url, connect: Duration, idle: Duration) -> Result<Self, SettingsError> {
-        let client = common::http::client()
-            .map_err(|error| SettingsError::Client(error.0))?
-            .connect_timeout(connect)
-            .pool_idle_timeout(idle)
-            .tcp_nodelay(true)
-            .tcp_keepalive(Duration::from_secs(15))
-            .build()
-            .map_err(|error| SettingsError::Client(root_cause(&error)))?;
         Ok(Self {
-            client,
+            pool: Arc::new(Pool::new(move || client(connect, idle))?),
             address: Address::of(base),
             secrets: Arc::new(Secrets::of_url(base)),
             in_flight: Arc::new(Semaphore::new(MAX_IN_FLIGHT)),
             estimate: Arc::default(),
             created_at: std::time::Instant::now(),
         })
+    }
+
+    /// Gives up the pooled connections, so that the node's name is looked up again; `false` if it did not.
+    pub fn redial(&self) -> bool {
+        self.pool.redial()
     }
 
     /// Sends a request and reads the full response by `deadline`.
@@ -240,7 +237,7 @@ impl Http {
     /// # Errors
     /// See [`CallError`].
     pub async fn open_stream(&self, path: &str, deadline: Instant) -> Result<Response, CallError> {
-        let request = self.client.get(self.address.at(path)).header(ACCEPT, EVENT_STREAM);
+        let request = self.pool.client().get(self.address.at(path)).header(ACCEPT, EVENT_STREAM);
         let response = timeout_at(deadline, request.send()).await.map_err(|_| CallError::Timeout)?;
         let response = response.map_err(|error| transport_error(&error))?;
         if response.status().is_success() {
@@ -325,7 +322,8 @@ impl Http {
     fn build(&self, request: &Request) -> RequestBuilder {
         let method = if request.body.is_some() { Method::POST } else { Method::GET };
         let mut builder = self
-            .client
+            .pool
+            .client()
             .request(method, self.address.at(&request.path))
             .header(ACCEPT, if request.prefer_ssz { SSZ_PREFERRED } else { JSON });
         if let Some((encoding, body)) = &request.body {
@@ -347,6 +345,17 @@ impl Http {
         }
         builder
     }
+}
+
+fn client(connect: Duration, idle: Duration) -> Result<Client, SettingsError> {
+    common::http::client()
+        .map_err(|error| SettingsError::Client(error.0))?
+        .connect_timeout(connect)
+        .pool_idle_timeout(idle)
+        .tcp_nodelay(true)
+        .tcp_keepalive(Duration::from_secs(15))
+        .build()
+        .map_err(|error| SettingsError::Client(root_cause(&error)))
 }
 
 fn encoding(headers: &HeaderMap) -> Encoding {

@@ -8,6 +8,7 @@ pub(crate) mod health;
 pub(crate) mod informed;
 pub(crate) mod lookup;
 pub(crate) mod optimism;
+mod redial;
 pub(crate) mod relay;
 pub(crate) mod requests;
 pub(crate) mod score;
@@ -52,6 +53,8 @@ pub(crate) struct Node {
     pub refused: Notify,
     /// Notified when the head event stream went silent; the other streams probably did too.
     pub went_silent: Notify,
+    /// Notified when the event streams may lead to a machine that the node's name has left.
+    pub redialled: Notify,
     /// Slot of the last head event from this beacon node.
     pub told: watch::Sender<Option<Slot>>,
 }
@@ -70,6 +73,7 @@ impl Node {
             forgot: Notify::new(),
             refused: Notify::new(),
             went_silent: Notify::new(),
+            redialled: Notify::new(),
             told: watch::Sender::new(None),
         }
     }

@@ -62,6 +62,7 @@ pub(crate) async fn keep_open(node: &Node, supervision: &Supervision, out: &mpsc
         let Err(ended) = tokio::select! {
             ended = read_stream(node, supervision, out) => ended,
             () = node.went_silent.notified() => continue,
+            () = node.redialled.notified() => continue,
         };
         let is_refused = ended.is_final() || matches!(ended, CallError::Status { status: 500, .. });
         if is_refused && !was_refused {

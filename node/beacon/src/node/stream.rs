@@ -154,7 +154,14 @@ async fn keep_open(node: &Node, supervision: &Supervision, deliver: &impl Fn(Bea
     let mut was_open = false;
     loop {
         node.until_usable().await;
-        let ended = read_stream(node, supervision, deliver, topics, (&mut watch, &mut was_open)).await;
+        let ended = tokio::select! {
+            ended = read_stream(node, supervision, deliver, topics, (&mut watch, &mut was_open)) => ended,
+            () = node.redialled.notified() => {
+                // Heads that another machine had before are not missed.
+                watch.told = watch.told.max(node.health().head_slot);
+                continue;
+            }
+        };
         tracing::debug!(node = %node.name, reason = %ended, "event stream ended; reconnecting");
         if watch.has_failed {
             if !watch.has_heard {

@@ -23,6 +23,7 @@ use crate::node::forks::{self, MissingFork};
 use crate::node::heads::Heads;
 use crate::node::health::{Identity, SyncState};
 use crate::node::informed::Preparations;
+use crate::node::redial::Redial;
 use crate::node::settings::Settings;
 use crate::node::slashing_stream::BLOCK_SLASHINGS;
 use crate::node::state;
@@ -216,11 +217,16 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
     let budgets = &supervision.budgets;
     let mut recheck = Backoff::new(budgets.events_pause, budgets.probe);
     let mut is_warm = false;
+    let mut redial = Redial::default();
     loop {
+        let is_redialled = redial.before_check(&supervision, &node);
+        is_warm &= !is_redialled;
         // Recheck an excluded node every time, to notice an upgrade.
-        let stale = verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
+        let stale = is_redialled
+            || verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
             || supervision.left_out(&node).is_some();
         let round = run_health_check(&supervision, &node, stale, &mut is_warm).await;
+        redial.after_check(&supervision, &node);
         supervision.agreement.note_attempt(node.id);
         if round == CheckResult::Verified && verified_at.is_none() && node.health().is_usable() {
             // A restart may have added a relay.

@@ -21,6 +21,7 @@ mod reads;
 mod refusals;
 mod registrations;
 mod relays;
+mod renamed;
 mod rewards;
 mod slashings;
 mod spares;
