@@ -31,9 +31,9 @@ export async function checkChanges(page, { sample, outage, folder, attempt }) {
   await attempt("and back when it is back", () => demandText(page, "h1", /Ready/));
   await attempt("a cluster whose balance cannot be read is something to do", async () => {
     const { clusters } = sample;
-    sample.clusters = clusters?.map((one) => ({ ...one, balance: null, runway_days: null, problem: "the execution client did not answer" }));
+    sample.clusters = clusters?.map((one) => ({ ...one, condition: "needs_attention", balance: null, runway_days: null, problem: "the execution client did not answer" }));
     try {
-      await lookUntil(page, "#findings", /runway/);
+      await lookUntil(page, "#findings", /4 clusters need attention/);
     } finally {
       sample.clusters = clusters;
     }

@@ -8,10 +8,14 @@ import { demandAccessible, filled, launch } from "./browser.mjs";
 import { checkChanges } from "./changes.mjs";
 import { demandAnswers, demandCheap, demandNoGreen, demandTroubleFirst, greenOnes } from "./demands.mjs";
 import { ANSWERS, EXPECTED, TROUBLE } from "./expected.mjs";
+import { LOCKED } from "./locked.mjs";
+import { OPENING } from "./opening.mjs";
 import { NOW, SAMPLES } from "./samples.mjs";
 import { demandShape } from "./shape.mjs";
 import { answerFrom, pageFiles, readPageFile, serve } from "./server.mjs";
-/** @import { Browser } from "playwright-core" */
+import { TRUTHFUL } from "./truthful.mjs";
+import { walk } from "./walk.mjs";
+/** @import { Browser, Page } from "playwright-core" */
 /** @import { Sample } from "./samples.mjs" */
 
 const WIDTHS = [1280, 390];
@@ -20,8 +24,8 @@ const COLOURS = /** @type {const} */ (["light", "dark"]);
 const MOST_BYTES = 200_000;
 const FOLDER = fileURLToPath(new URL("../../target/page", import.meta.url));
 
-/** @param {string} folder where the screenshots go */
-export async function check(folder = FOLDER) {
+/** @param {{ dir?: string, node?: string, only?: string }} options as the usage has them */
+export async function check({ dir: folder = FOLDER, node, only = "" }) {
   mkdirSync(folder, { recursive: true });
   const browser = await launch();
   const results = { passed: 0, failed: 0 };
@@ -45,7 +49,11 @@ export async function check(folder = FOLDER) {
       assert.ok(bytes < MOST_BYTES, `${bytes} bytes`);
       console.log(`        ${bytes} bytes`);
     });
-    for (const [name, make] of Object.entries(SAMPLES)) await checkSample(browser, { name, sample: make(), folder, attempt });
+    /** @type {Record<string, Story>} */
+    const stories = node ? { [`from an owner to a duty at ${node}`]: ({ page, picture }) => walk(page, node, picture) } : { ...OPENING, ...TRUTHFUL, ...LOCKED };
+    const isChosen = (/** @type {[string, unknown]} */ [name]) => new RegExp(only).test(name);
+    for (const [name, story] of Object.entries(stories).filter(isChosen)) await attempt(name, () => play(browser, story, folder));
+    for (const [name, make] of Object.entries(node ? {} : SAMPLES).filter(isChosen)) await checkSample(browser, { name, sample: make(), folder, attempt });
   } finally {
     await browser.close();
   }
@@ -55,6 +63,53 @@ export async function check(folder = FOLDER) {
 }
 
 /** @typedef {(name: string, run: () => Promise<void> | void) => Promise<void>} Attempt */
+
+/**
+ * A use of the page in a tab of its own. `open` shows a sample at an address; `picture` checks and keeps what is shown, wide and light, and narrow and dark.
+ * @typedef {(stage: { page: Page, open: (sample: Sample, query?: string) => Promise<void>, picture: (name: string) => Promise<void> }) => Promise<void>} Story
+ */
+
+/** @param {Browser} browser @param {Story} story @param {string} folder */
+async function play(browser, story, folder) {
+  /** @type {Sample | undefined} */
+  let shown;
+  /** @type {URL[]} */
+  const requests = [];
+  const server = await serve((asked) => {
+    requests.push(asked);
+    return shown ? answerFrom(shown, asked) : null;
+  }, 0);
+  const page = await browser.newPage({ viewport: { width: WIDTHS[0], height: 900 } });
+  /** @type {string[]} */
+  const complaints = [];
+  page.on("pageerror", (error) => complaints.push(error.message));
+  page.on("console", (message) => message.type() === "warning" && complaints.push(message.text()));
+  /** @param {Sample} sample */
+  const open = async (sample, query = "") => {
+    shown = sample;
+    await page.clock.setFixedTime(NOW);
+    await page.goto(server.url + query);
+    // an address may open a view in place of the overview
+    if (!query || query.startsWith("?range=")) await filled(page);
+  };
+  /** @param {string} name */
+  const picture = async (name) => {
+    for (const at of [1, 0]) {
+      await page.setViewportSize({ width: WIDTHS[at], height: 900 });
+      await page.emulateMedia({ colorScheme: COLOURS[at] });
+      await page.screenshot({ path: path.join(folder, `${name}-${WIDTHS[at]}-${COLOURS[at]}.png`), fullPage: true });
+      await demandAccessible(page);
+    }
+  };
+  try {
+    await story({ page, open, picture });
+    assert.deepEqual(complaints, []);
+    for (const asked of requests) if (shown) demandShape(asked, JSON.parse(answerFrom(shown, asked).body));
+  } finally {
+    await page.close();
+    server.close();
+  }
+}
 
 /** @param {Browser} browser @param {{ name: string, sample: Sample, folder: string, attempt: Attempt }} what */
 async function checkSample(browser, { name, sample, folder, attempt }) {
@@ -72,8 +127,10 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
   try {
     await page.clock.setFixedTime(NOW);
+    const started = performance.now();
     await page.goto(server.url);
     await filled(page);
+    if (name === "large") console.log(`        3,000 validators: every section is filled after ${Math.round(performance.now() - started)} ms`);
     if (name === "large") await attempt("large: history costs little, and is asked for once", () => demandCheap(page, sample, requests));
     for (const width of WIDTHS) {
       for (const colorScheme of COLOURS) {

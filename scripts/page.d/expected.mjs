@@ -71,17 +71,8 @@ export const EXPECTED = {
     await demandChart(page, "duties-chart", { unit: /duties/, columns: 8, unknown: 0, marked: 0 });
     await demandText(page, "#history-range", /^only the last 46 min/);
     await demandText(page, "#rewards-summary", /in 28 epochs$/);
-    await page.locator("#validators-more summary").click();
-    await demandText(page, "#found", /100 of 3,000/);
-    const first = await page.locator("#validators-list code").first().textContent();
-    await page.locator("#next").click();
-    await page.locator("#first").waitFor();
-    assert.notEqual(await page.locator("#validators-list code").first().textContent(), first);
-    await page.locator("#by-name").fill("1200007");
-    await page.locator("#by-name").press("Enter");
-    await page.locator("#first").waitFor({ state: "hidden" });
-    assert.equal(await page.locator("#validators-list > li").count(), 1);
   },
+  outage: (page) => demandText(page, "#blocks-summary", /1 missed/),
   stopped: async (page) => {
     await demandCauses(page, ["disk_full", "history_failed", "journal_failed"], /Free some space/);
     assert.doesNotMatch(await page.locator("#working").innerText(), /100 %/);
@@ -101,8 +92,9 @@ export const EXPECTED = {
     await demandChart(page, "rewards-chart", { unit: /%/, columns: 28, unknown: 1, marked: 4 });
     await demandChart(page, "latency-chart", { unit: /ms/, columns: 13, unknown: 0, marked: 0 });
     await demandText(page, "#clusters-worst", /Liquidated.*12 days of runway.*1\.5 ETH/s);
-    await page.locator("#validators-more summary").click();
-    await demandText(page, "#validators-list", /encrypted for another key/);
+    await page.getByRole("link", { name: "4 share unusable" }).click();
+    await demandText(page, "#view-validators", /encrypted for another key/);
+    await page.goBack();
     // by keyboard alone, from the newest slot to the last one that failed
     await page.locator('#grid [tabindex="0"]').focus();
     for (let steps = 0; steps < 64 && (await page.locator('#grid [data-state="failed"]:focus').count()) === 0; steps += 1) await page.keyboard.press("ArrowLeft");
@@ -125,12 +117,18 @@ export const EXPECTED = {
     for (const id of ["duties", "rewards", "latency"]) await demandText(page, `#${id}-chart`, /^Not known yet/);
   },
   strange: async (page) => {
-    await page.locator("#failures button[data-slot]").click();
+    /** @param {string[]} places */
+    const demandInert = async (...places) => {
+      for (const place of places) await page.locator(place).filter({ hasText: HOSTILE }).waitFor({ timeout: 30_000 });
+    };
     await page.locator("#peers-more summary").click();
-    await page.locator("#validators-more summary").click();
-    for (const place of ["#first-cause", "#findings", "#operators", "#committees-worst", "#beacon-nodes", "#rewards", "#stories", "#peers-bad", "#clusters-worst", "#validators-list", "#facts"]) {
-      await page.locator(place).filter({ hasText: HOSTILE }).waitFor({ timeout: 30_000 });
-    }
+    await demandInert("#first-cause", "#findings", "#operators", "#committees-worst", "#beacon-nodes", "#rewards", "#peers-bad", "#clusters-worst", "#facts");
+    await page.locator("#failures a").click();
+    await demandInert("#stories");
+    await page.locator("#view-duties").getByRole("link", { name: "1200001" }).click();
+    await demandInert("#validator-facts", "#view-cluster");
+    await page.locator("#trail").getByRole("link", { name: "Owner" }).click();
+    await demandInert("#view-validators");
     assert.equal(await page.locator("body img, body script").count(), 0, "a stranger's markup became an element");
     assert.doesNotMatch(await page.title(), /harmed/);
   },

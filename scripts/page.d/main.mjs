@@ -11,7 +11,9 @@ const USAGE = `usage: scripts/page COMMAND [options]
             --node URL      a node's HTTP interface, such as http://127.0.0.1:16000
             --port N        (default 16080)
   check   open it in headless Chromium, wide and narrow, light and dark, and use it. Needs Chromium on the
-          PATH, and the packages of scripts/page.d (npm ci)
+          PATH, and the packages of scripts/page.d (npm ci) and a debug build of capstan
+            --only PATTERN  only the samples and stories whose names match
+            --node URL      instead, go from an owner to a duty on the page of this running node
             --dir DIR       where the screenshots go (default target/page)
   picture make deploy/page.png again, from a node of the local network (scripts/devnet up). Needs the same
             --node URL      (default http://127.0.0.1:19651)
@@ -25,6 +27,7 @@ const read = () =>
       node: { type: "string" },
       port: { type: "string", default: "16080" },
       dir: { type: "string" },
+      only: { type: "string" },
       help: { type: "boolean", default: false, short: "h" },
     },
   });
@@ -52,7 +55,7 @@ try {
   } else {
     // only the browser's commands need the packages
     const { check } = await import("./check.mjs");
-    process.exitCode = (await check(values.dir)) ? 0 : 1;
+    process.exitCode = (await check(values)) ? 0 : 1;
   }
 } catch (error) {
   console.error(`page: ${messageOf(error)}`);

@@ -93,11 +93,15 @@ const peer = (id, changes = {}) => ({
   ...changes,
 });
 
-/** @param {number} id @param {Partial<Validator>} [changes] @returns {Validator} */
-const validator = (id, changes = {}) => ({
-  public_key: hex(id, 48),
+/** @param {number} id @param {Partial<Validator>} [changes] @param {number} [owners] each has one committee @returns {Validator} */
+const validator = (id, changes = {}, owners = 12) => ({
+  public_key: hex(id + 0.5, 48),
   index: 1_200_000 + id,
-  committee_id: hex(id % 60),
+  committee_id: hex(id % owners),
+  owner: hex(id % owners, 20),
+  operators: [42, 108, 109, 110],
+  effective_balance: 32,
+  withdrawal_credentials: `0x01${"00".repeat(11)}${hex(9, 20).slice(2)}`,
   state: "ready",
   because: "the validator is active",
   ...changes,
@@ -127,12 +131,14 @@ const status = (validators, changes = {}) => ({
   version: "0.1.0",
   network: "mainnet",
   ready: true,
+  condition: "well",
+  inclusion: validators.length ? [{ role: "attester", included: 2 * validators.length, missed: 0, validators: [] }] : [],
   causes: [],
   operator_names: { by_id: { 101: "North rack", 103: "Basement", 109: "Harbour #2", 117: "Second site" }, problem: null },
-  upcoming: { proposals: [{ slot: SLOT + 11, validator_index: 1_200_001 }], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [1_200_001] }] },
+  upcoming: { proposals: [{ slot: SLOT + 11, validator_index: 1_200_001 }], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [1_200_001] }, { from_slot: PERIOD.to_slot + 1, to_slot: PERIOD.to_slot + 8192, validators: [] }] },
   score: { day: scoreWindow(225, 0.25), month: scoreWindow(2250, 0.1) },
   disks: [disk()],
-  operator: { id: 42 },
+  operator: { id: 42, earnings: { block: 21_345_670, amounts: [{ asset: "ETH", amount: "421500000000000000" }, { asset: "SSV", amount: "0" }] } },
   registry: { block: 21_345_678, head_block: 21_345_678, client: "ws://127.0.0.1:8546", digest: hex(7), completeness: { is_proven: true, proven_block: 21_345_678, holes: 0, repaired: 0, snapshot: null } },
   beacon: { nodes: [beaconNode("http://127.0.0.1:5052"), beaconNode("http://192.0.2.7:5051", { version: "teku/v25.11.0", relay: "none", latency_micros: 14_000 })] },
   validators: { by_state: byState(validators) },
@@ -177,6 +183,7 @@ export function submittedDuty(slot, millis) {
     outcome: "submitted",
     reason: null,
     round: 1,
+    included: { slot: slot + 1 },
     micros: { scheduled: 0, start: at(0), pre_quorum: null, data: at(0.2), proposal: at(0.3), decided: at(0.7), post_quorum: at(0.9), submit_start: at(0.9), submitted: at(1), included: null },
     heard: { round: 1, proposals: { 108: at(0.3) }, prepares: all(0.5), commits: all(0.7), round_changes: {}, pre_signatures: {}, post_signatures: all(0.9) },
     rounds: { 1: { start: at(0), end: at(0) + 2_000_000, leader: 108 } },
@@ -218,8 +225,13 @@ function rewards(validators, losses, blocks = []) {
 
 /** @param {number} id @param {Partial<Cluster>} [changes] @returns {Cluster} */
 const cluster = (id, changes = {}) => ({
+  condition: "well",
+  problems: [],
+  committee_id: hex(id),
+  committee: null,
+  fee_recipient: hex(-id, 20),
   owner: hex(id, 20),
-  operators: [1, 2, 3, 4],
+  operators: [42, 108, 109, 110],
   validators: 50,
   liquidated: false,
   asset: "ETH",
@@ -235,11 +247,11 @@ const cluster = (id, changes = {}) => ({
 
 /** A node in good health, with 50 validators in each committee. @param {number} size @returns {Sample} */
 function healthy(size) {
-  const validators = times(size, (id) => validator(id));
+  const validators = times(size, (id) => validator(id, {}, size / 50));
   const committees = times(size / 50, (id) => committee(id, { size: id % 9 === 8 ? 7 : 4, validators: 50 }));
   const blocks = times(12, (index) => block(SLOT - 300 - index * (Math.round(1_000_000 / size) + 1)));
   const earned = rewards(size, (age) => (age % 5 === 2 ? { lost_by_cause: { wrong_head: 2_400 * Math.ceil(size / 50) } } : {}), blocks);
-  const clusters = times(size / 50, (id) => cluster(id));
+  const clusters = times(size / 50, (id) => cluster(id, { committee: committees[id] }));
   return { status: status(validators), slots: slots(size), committees, clusters, rewards: earned, peers: times(48, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
 
@@ -264,7 +276,7 @@ function stopped() {
     cause("history_failed", "the slashing protection database cannot be written, so no attestation or block is signed", "Check the disk.", { ...follows, stops: "signing" }),
     cause("journal_failed", "the journal cannot be written", "Check the disk.", { ...follows, stops: "records" }),
   ];
-  Object.assign(sample.status, { ready: false, causes, disks: [disk({ free_bytes: 8192, is_low: true, is_full: true })] });
+  Object.assign(sample.status, { ready: false, condition: "not_ready", causes, disks: [disk({ free_bytes: 8192, is_low: true, is_full: true })] });
   return sample;
 }
 
@@ -282,9 +294,12 @@ function trouble() {
   const failed = slots(600, (slot) => (slot % 37 === 0 && slot > SLOT - 200 ? 120 : slot > SLOT - 62 && slot % 3 === 0 ? 5 : 0))
     // the node was off for an epoch
     .map((one) => (one.epoch === Math.floor(SLOT / EPOCH) - 11 ? { ...one, epoch: null, submitted: 0, not_selected: 0 } : one));
+  /** @type {Record<number, Partial<Cluster>>} */
+  const weak = { 1: { problems: [committees[1].summary] }, 2: { runway_days: 12, problems: ["12 days of runway"] }, 3: { liquidated: true, balance: "0", runway_days: null, problems: ["liquidated"] } };
   const refused = { reason: "submission_refused", beacon_answer: "400: attestation is not valid: unknown head block", committee_id: hex(2), validator_index: 1_200_400 };
   return {
     status: status(validators, {
+      condition: "needs_attention",
       causes: [
         cause("committee_no_quorum", `committee ${hex(1)} (50 validators) has no quorum: no messages from operators 109, 110 since slot ${SLOT - 62}`, "Ask the silent operators to check their nodes.", { fault: "other_operators", stops: "some_duties", urgency: "page", operators: [109, 110], committee: hex(1) }),
         cause("spare_beacon_node_down", "the beacon node http://192.0.2.7:5051 cannot serve duties", "Repair it before the other one fails.", { fault: "beacon_node" }),
@@ -311,7 +326,7 @@ function trouble() {
       [block(NEWEST * EPOCH - 60, { missed_because: "not_decided", value_wei: "40000000000000000", origin: null }), block(SLOT - 2000), block(SLOT - 9000, { value_wei: null, origin: null })],
     ),
     latency: (slot) => usualLatency(slot) + (slot > SLOT - 200 ? 500 + 1900 * noise(slot + 1) ** 3 : 0),
-    clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],
+    clusters: committees.map((one, id) => cluster(id, { committee: one, ...(id in weak ? { condition: "needs_attention", ...weak[id] } : {}) })),
     committees,
     peers: [...times(45, (id) => peer(id)), ...bad],
     validators,
@@ -319,18 +334,34 @@ function trouble() {
   };
 }
 
+/** All is well again: ten hours ago, an epoch's duties failed, a block among them. @returns {Sample} */
+function outage() {
+  const sample = healthy(200);
+  const age = 94;
+  const first = (NEWEST - age) * EPOCH;
+  const missed = block(first + 9, { validator_index: 1_200_007, missed_because: "not_decided", origin: null });
+  sample.duties.push(failedDuty(missed.slot, 7, { role: "proposer" }));
+  for (const one of sample.slots.filter(({ epoch }) => epoch === NEWEST - age)) {
+    sample.duties.push(...times(one.submitted, (index) => failedDuty(one.slot, index)));
+    Object.assign(one, { submitted: 0, failed: one.submitted, reasons: { not_decided: one.submitted } });
+  }
+  sample.rewards = rewards(200, (other) => (other === age ? { lost_by_cause: { not_decided: 49_000_000 } } : {}), [missed]);
+  return sample;
+}
+
 /** @returns {Sample} */
 function single() {
   const validators = [validator(1)];
   const all = slots(0).map((slot) => (slot.slot % EPOCH === 6 ? { ...slot, submitted: 1 } : slot));
   const upcoming = { proposals: [], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [] }] };
-  return { status: status(validators, { upcoming }), slots: all, committees: [committee(1)], rewards: rewards(1, () => null), peers: times(3, (id) => peer(id)), validators, duties: [], latency: usualLatency };
+  return { status: status(validators, { upcoming, operator: { id: 42, earnings: null } }), slots: all, committees: [committee(1)], rewards: rewards(1, () => null), peers: times(3, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
 
 /** A node in its first seconds, which knows nothing yet. @returns {Sample} */
 function started() {
   const nothing = {
     ready: false,
+    condition: "not_ready",
     causes: [
       cause("beacon_unavailable", "no beacon node can serve duties (http://127.0.0.1:5052: not asked yet)", "Check that a node in beacon.urls is running, reachable and synced.", { fault: "beacon_node", stops: "all_duties", urgency: "page", is_obstacle: true }),
       cause("starting", "the node is starting: its beacon chain is not known yet", "Wait.", { stops: "all_duties", urgency: "page", is_obstacle: true, explained_by: "beacon_unavailable" }),
@@ -363,7 +394,7 @@ function strange() {
       disks: [disk({ path: HOSTILE, free_bytes: null, total_bytes: null })],
     }),
     slots: all,
-    clusters: [cluster(1, { problem: HOSTILE })],
+    clusters: [cluster(1, { condition: "needs_attention", problem: HOSTILE, problems: [HOSTILE] })],
     rewards: { epoch: () => unknownEpoch(HOSTILE), blocks: [] },
     committees: [committee(1), { ...committee(2), state: "dreaming", summary: HOSTILE }],
     peers: [peer(1, { agent: HOSTILE, node_version: HOSTILE, rejected: 1, last_rejection: "made_of_cheese" }), peer(2, { state: "pondering", direction: null, score: null })],
@@ -372,4 +403,4 @@ function strange() {
   };
 }
 
-export const SAMPLES = { good, trouble, stopped, large, single, started, strange };
+export const SAMPLES = { good, trouble, outage, stopped, large, single, started, strange };

@@ -48,7 +48,7 @@ export function answerFrom(sample, { pathname, searchParams }) {
     case "/v1/committees":
       return json({ from_slot: sample.status.slot - 63, to_slot: sample.status.slot, committees: sample.committees });
     case "/v1/clusters":
-      return json({ clusters: sample.clusters ?? [] });
+      return json({ clusters: (sample.clusters ?? []).filter(({ owner }) => owner === (searchParams.get("owners") ?? owner)) });
     case "/v1/rewards":
       return json(rewardsFrom(sample, searchParams));
     case "/v1/peers":
@@ -71,7 +71,8 @@ function rewardsFrom({ rewards, status: { slots_per_epoch: length = 0 } }, asked
   const to = Number(asked.get("to_epoch"));
   const from = Math.max(Number(asked.get("from_epoch")), to - (rewards.atOnce ?? 256) + 1);
   const epochs = Array.from({ length: to - from + 1 }, (_, index) => ({ epoch: from + index, ...rewards.epoch(NEWEST - from - index) }));
-  return { epochs, blocks: rewards.blocks.filter(({ slot }) => slot >= from * length && slot < (to + 1) * length) };
+  const blocks = rewards.blocks.filter((one) => one.validator_index === Number(asked.get("indices") ?? one.validator_index));
+  return { epochs, blocks: blocks.filter(({ slot }) => slot >= from * length && slot < (to + 1) * length) };
 }
 
 /** Submitted duties are made when they are asked for, one a slot. @param {Sample} sample @param {(one: { slot: number }) => boolean} isAsked @param {URLSearchParams} asked */
@@ -79,14 +80,15 @@ function dutiesFrom({ slots, duties, latency }, isAsked, asked) {
   const submitted = latency ? slots.filter((one) => isAsked(one) && one.submitted > 0).map(({ slot }) => submittedDuty(slot, latency(slot))) : [];
   const all = [...duties.filter(isAsked), ...submitted].filter((one) => one.outcome === (asked.get("outcome") ?? one.outcome) && one.role === (asked.get("role") ?? one.role));
   const committee = asked.get("committee");
-  return all.sort((a, b) => a.slot - b.slot).slice(0, Number(asked.get("limit") ?? Infinity)).map((one) => ({ ...one, committee_id: committee ?? one.committee_id }));
+  const whose = all.filter((one) => one.validator_index === Number(asked.get("validator") ?? one.validator_index));
+  return whose.sort((a, b) => a.slot - b.slot).slice(0, Number(asked.get("limit") ?? Infinity)).map((one) => ({ ...one, committee_id: committee ?? one.committee_id }));
 }
 
 /** @param {Sample} sample @param {URLSearchParams} asked */
 function validatorsFrom({ validators }, asked) {
-  const [state, name, after] = ["state", "validator", "after"].map((field) => asked.get(field));
+  const [state, name, after, owner] = ["state", "validator", "after", "owners"].map((field) => asked.get(field));
   const all = validators
-    .filter((one) => (!state || one.state === state) && (!name || [one.public_key, String(one.index)].includes(name)))
+    .filter((one) => (!owner || one.owner === owner) && (!state || one.state === state) && (!name || [one.public_key, String(one.index)].includes(name)))
     .sort((a, b) => (a.public_key < b.public_key ? -1 : 1));
   const rest = all.filter((one) => one.public_key > (after ?? ""));
   const page = rest.slice(0, Number(asked.get("limit") ?? 100));

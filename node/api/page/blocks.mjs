@@ -1,13 +1,14 @@
 // The last blocks with their value: from the rewards, and from the duty records until these are read.
+import { link, slotLink, validatorLink } from "./address.mjs";
 import { ask } from "./answers.mjs";
-import { SHOWN, byId, isOpen, make, on, put, say, tableRow } from "./elements.mjs";
-import { epochLength, epochOf, lengthOf, slotNow, timeOf } from "./node.mjs";
+import { SHOWN, aside, byId, card, isOpen, make, namedRows, on, put, say, table } from "./elements.mjs";
+import { epochLength, epochOf, secondsSince, timeOf } from "./node.mjs";
 import { recordedRow, rewardedRow } from "./proposals.mjs";
 import { range } from "./range.mjs";
-import { epochsFrom, firstEpochOf, loadEarlier } from "./rewards.mjs";
+import { accounts } from "./rewards.mjs";
 import { recorded, slotsIn } from "./slots.mjs";
 import { count, moment, plural, span } from "./words.mjs";
-/** @import { BlockRow, Duty } from "./types.d.ts" */
+/** @import { BlockRow, Duty, RewardedBlock } from "./types.d.ts" */
 
 /** Blocks that stand out before the list is opened. */
 const LAST = 5;
@@ -19,7 +20,7 @@ let records = new Map();
 /** Whether looking back has reached the time before the node's records. */
 let isAtBeginning = false;
 
-const epochs = () => epochsFrom(firstEpochOf(Math.max(LOOK_BACK, range().seconds)));
+const epochs = () => accounts.epochsFrom(accounts.firstEpochOf(Math.max(LOOK_BACK, range().seconds)));
 
 async function loadRecords() {
   const read = new Set(epochs().flatMap(({ epoch, sums }) => (sums ? [epoch] : [])));
@@ -38,35 +39,49 @@ async function loadRecords() {
 const rows = () =>
   [...epochs().flatMap(({ blocks }) => blocks.map(rewardedRow)), ...[...records.values()].flatMap(({ duties }) => duties.map(recordedRow))].sort((a, b) => b.slot - a.slot);
 
+const COLUMNS = ["When", "Slot", "Validator", "Outcome", "MEV and fees", "Reward"];
+
 /** @param {BlockRow} row */
 function blockRow({ slot, validator, level, outcome, value, reward }) {
-  const age = lengthOf(slotNow() - slot);
+  const age = secondsSince(slot);
   const when = make("span", { title: moment(timeOf(slot)) }, age < 24 * 3600 ? `${span(age)} ago` : moment(timeOf(slot)));
-  return tableRow([when, String(slot), String(validator), outcome, value, reward], level);
+  return { cells: [when, slotLink(slot), validatorLink(validator), level === "bad" ? link({ slot }, outcome) : outcome, value, reward], level };
 }
 
-function show() {
-  const [all, known] = [rows(), epochs().find(({ sums }) => sums)];
-  const head = () => tableRow(["When", "Slot", "Validator", "Outcome", "MEV and fees", "Reward"], "none", "th");
+/** @param {BlockRow[]} all */
+export const blockTable = (all) => table(COLUMNS, all.map(blockRow));
+
+/** @param {number} number of all blocks @param {number} shown */
+const restWords = (number, shown) => (number > shown ? `and ${count(number - shown)} more: see \`capstan rewards --by block\`` : "");
+
+/** The blocks of a view, if it has any. @param {RewardedBlock[]} blocks oldest first */
+export function blocksCard(blocks) {
+  const shown = blocks.slice(-SHOWN).toReversed().map(rewardedRow);
+  return shown.length ? [card("view-blocks", "Blocks", { width: "whole" }, blockTable(shown), aside(restWords(blocks.length, SHOWN)))] : [];
+}
+
+export function showBlocks() {
+  const all = rows();
+  const known = epochs().find(({ sums }) => sums);
   const missed = all.filter(({ level }) => level === "bad").length;
   const since = known ? ` on record since ${moment(timeOf(known.epoch * epochLength()))}` : "";
   say("blocks-summary", all.length ? `${plural(all.length, "proposal")}${since}${missed ? `, ${count(missed)} missed` : ""}.` : known ? `No proposal${since}.` : "None on record.");
-  put("blocks-table", all.length ? [head(), ...all.slice(0, LAST).map(blockRow)] : []);
+  put("blocks-table", all.length ? namedRows(COLUMNS, all.slice(0, LAST).map(blockRow)) : []);
   byId("blocks-more").hidden = all.length <= LAST;
   if (!isOpen("blocks")) return;
-  put("blocks-all", [head(), ...all.slice(LAST, LAST + SHOWN).map(blockRow)]);
-  say("blocks-rest", all.length > LAST + SHOWN ? `and ${count(all.length - LAST - SHOWN)} more: see capstan rewards --by block` : "");
+  put("blocks-all", namedRows(COLUMNS, all.slice(LAST, LAST + SHOWN).map(blockRow)));
+  say("blocks-rest", restWords(all.length, LAST + SHOWN));
 }
 
 export async function lookAtBlocks() {
   await loadRecords();
   while (!isAtBeginning && rows().length < LAST) {
-    show();
-    const more = await loadEarlier(firstEpochOf(LOOK_BACK));
+    showBlocks();
+    const more = await accounts.loadEarlier(accounts.firstEpochOf(LOOK_BACK));
     if (more.length === 0) break;
     isAtBeginning = more.every(({ sums }) => !sums);
   }
-  show();
+  showBlocks();
 }
 
-on("blocks-more", "toggle", show);
+on("blocks-more", "toggle", showBlocks);

@@ -10,8 +10,16 @@ export function levelAmong(status, isMeant) {
   return levels.includes("bad") ? "bad" : levels.includes("watch") ? "watch" : "none";
 }
 
-/** A ready node with a cause that needs somebody is not green. @param {Status} status @returns {Level} */
-export const bannerLevel = (status) => (!status.ready ? "bad" : levelAmong(status, () => true) === "none" ? "good" : "watch");
+/** The node's one verdict, which `capstan status` has too. @type {Record<string, { level: Level | "unknown", headline: string }>} */
+const CONDITIONS = {
+  well: { level: "good", headline: "Ready" },
+  needs_attention: { level: "watch", headline: "Ready" },
+  not_known: { level: "unknown", headline: "Not known yet" },
+  not_ready: { level: "bad", headline: "Not ready" },
+};
+
+/** @param {Status} status */
+export const verdictOf = ({ condition }) => CONDITIONS[condition] ?? CONDITIONS.not_known;
 
 /** Where a fault lies, and the section that has more. @type {Record<string, [string, string?]>} */
 const FAULTS = {
@@ -28,13 +36,20 @@ const FAULTS = {
   not_known: ["not known"],
 };
 
-/** @type {Record<string, string>} */
-const STOPS = { records: "duty records", some_duties: "some duties", signing: "attestations and blocks", all_duties: "all duties", failover: "failover" };
+/** The most first. @type {Record<string, string>} */
+const STOPS = { all_duties: "all duties", signing: "attestations and blocks", some_duties: "some duties", records: "duty records", failover: "failover" };
 
 /** @param {Cause} cause */
 export const faultWords = ({ fault }) => FAULTS[fault]?.[0] ?? "";
-/** @param {Cause} cause */
-export const stopsWords = ({ stops }) => STOPS[stops] ?? "";
+/** The most that a cause or one of its consequences stops. A mere note, such as a wait after the start, is no outage. @param {Cause} cause @param {Cause[]} all */
+export function stopsWords(cause, all) {
+  const meant = [cause, ...all.filter((one) => one.explained_by === cause.code)].filter((one) => levelOf(one) !== "none");
+  return Object.entries(STOPS).find(([what]) => meant.some((one) => one.stops === what))?.[1] ?? "";
+}
+
+/** The operators that a cause blames, which it does before their committees' states say so. @param {Status | null} status */
+export const blamed = (status) => (status?.causes ?? []).flatMap((one) => (one.fault === "other_operators" && levelOf(one) !== "none" ? one.operators : []));
+
 /** @param {Cause} cause */
 export const placeOf = ({ fault, committee }) => (committee && fault !== "network" ? "committees" : FAULTS[fault]?.[1]);
 

@@ -1,9 +1,10 @@
 // Two values for each stretch of epochs as inline SVG: stacked bars, or lines. A sign or a dash tells them apart, not the colour alone.
-import { make, put } from "./elements.mjs";
+import { addressOf, link } from "./address.mjs";
+import { make } from "./elements.mjs";
 import { epochLength, timeOf } from "./node.mjs";
 import { axisEnd } from "./trends.mjs";
 import { clock, count, day, moment } from "./words.mjs";
-/** @import { Column } from "./types.d.ts" */
+/** @import { Column, Place, Stretch } from "./types.d.ts" */
 
 const [LEFT, TOP, WIDTH, HEIGHT] = [42, 28, 316, 84];
 const DAY_MS = 86_400_000;
@@ -16,8 +17,8 @@ const svg = (tag, attributes, ...children) => make(`svg:${tag}`, attributes, ...
 /** @param {number} x @param {number} y @param {string} text @param {string} [kind] */
 const label = (x, y, text, kind = "") => svg("text", { x, y, class: kind }, text);
 
-/** @param {string} id of the figure @param {string} unit @param {Column[]} columns oldest first @param {boolean} [isLine] */
-export function chart(id, unit, columns, isLine) {
+/** @param {string} unit @param {Column[]} columns oldest first @param {{ placeOf: (stretch: Stretch) => Place, isLine?: boolean }} how `placeOf` says where a column leads */
+export function chart(unit, columns, { placeOf, isLine }) {
   const known = columns.flatMap(({ values }) => (values ? [isLine ? values[1] : values[0] + values[1]] : []));
   const end = axisEnd(Math.round(Math.max(0, ...known)));
   // a few columns are no wider than ten, and end where the present is
@@ -48,11 +49,12 @@ export function chart(id, unit, columns, isLine) {
     }
     if (isPartial) parts.push(label(x, y(0) - 4, "?", "over"));
     if ((columns.length - at) % every === 2 % every || columns.length === 1) parts.push(label(x, y(0) + 15, when(startOf(from))));
-    return svg("g", {}, ...parts);
+    // the keyboard has the same links among the values
+    return svg("a", { href: addressOf(placeOf(columns[at])), tabindex: -1 }, ...parts);
   });
   const axis = [0, end / 2, end].flatMap((value) => [svg("path", { d: `M${LEFT} ${y(value)}h${WIDTH}`, class: "rule" }), label(LEFT - 5, y(value) + 4, count(value), "end")]);
   const paths = lines.map((d, line) => svg("path", { d, class: `line${line}` }));
-  const picture = svg("svg", { viewBox: "0 0 360 132", role: "img", "aria-label": `${unit}, over time; values follow` }, label(0, 11, unit, "start"), ...axis, ...paths, ...marks);
-  const values = make("details", {}, make("summary", {}, "Values"), make("ul", {}, ...texts.map((text) => make("li", {}, text))));
-  put(id, known.length ? [picture, values] : ["Not known yet."]);
+  const picture = svg("svg", { viewBox: "0 0 360 132", role: "group", "aria-label": `${unit}, over time; values follow` }, label(0, 11, unit, "start"), ...axis, ...paths, ...marks);
+  const values = make("details", {}, make("summary", {}, "Values"), make("ul", {}, ...texts.map((text, at) => make("li", {}, link(placeOf(columns[at]), text)))));
+  return known.length ? [picture, values] : ["Not known yet."];
 }

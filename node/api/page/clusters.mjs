@@ -1,55 +1,89 @@
 // The clusters and their money.
+import { ownerLink } from "./address.mjs";
 import { ask } from "./answers.mjs";
-import { WORST, advice, aside, byId, heading, item, para, put, say, showMore } from "./elements.mjs";
-import { operators, plural, short } from "./words.mjs";
-/** @import { Cluster } from "./types.d.ts" */
+import { SHOWN, WORST, advice, byId, heading, isOpen, item, make, namedRows, on, para, put, say, showMore } from "./elements.mjs";
+import { tokens } from "./trends.mjs";
+import { count, operators, plural, sentence, worstFirst } from "./words.mjs";
+/** @import { Cluster, Level } from "./types.d.ts" */
 
+/** Below so many days of runway, the owner is told to deposit. */
 const LOW_DAYS = 30;
+/** Owners that stand out before the list is opened. */
+const OWNERS = 5;
 
-/** @type {Cluster[]} */
+/** The worst first. @type {Cluster[]} */
 let clusters = [];
 
 /** @param {Cluster} one */
 const days = (one) => (one.liquidated ? -1 : (one.runway_days ?? 1e9));
-/** @param {Cluster} one */
-const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem || one.stake_problem ? "watch" : one.balance ? "good" : "none");
+/** The node judges, as it does for `capstan status`. @param {Cluster} one */
+const needsAttention = (one) => one.condition === "needs_attention";
+/** @param {Cluster} one @returns {Level} */
+const levelOf = (one) => (needsAttention(one) ? (one.liquidated ? "bad" : "watch") : one.condition === "well" ? "good" : "none");
+
+/** @param {Cluster[]} all */
+export const worstClustersFirst = (all) => all.toSorted((a, b) => worstFirst({ level: levelOf(a) }, { level: levelOf(b) }) || days(a) - days(b));
 
 /** @param {Cluster} one */
-function remarks({ effective_balance: charged, expected_effective_balance: expected, runway_days_at_declared_fees: raised, problem, stake_problem: unasked }) {
-  return [
-    charged !== null && expected !== null && expected > charged && `Assumes ${expected} ETH effective balance; the contract charges for ${charged} until the oracles report.`,
-    raised !== null && `${plural(raised, "day")} at the declared operator fees.`,
-    unasked && `Runway may be shorter: beacon node query failed (${unasked}).`,
-    problem,
-  ].filter(Boolean).join(" ");
-}
+const assumption = ({ effective_balance: charged, expected_effective_balance: expected }) =>
+  charged !== null && expected !== null && expected > charged ? `Assumes ${expected} ETH effective balance; the contract charges for ${charged} until the oracles report.` : "";
 
 /** @param {Cluster} one */
-function block(one) {
+export function clusterBlock(one) {
   const { liquidated, runway_days: runway, balance, asset } = one;
   const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Balance not known";
-  const funds = balance ? `, ${Number((Number(balance) / 1e18).toPrecision(4))} ${asset}` : "";
+  const funds = balance ? `, ${tokens(balance, asset ?? "")}` : "";
   const remedy = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
-  const about = `${short(one.owner)} with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`;
-  return item(levelOf(one), heading(title), advice(remedy), para(remarks(one)), aside(about));
+  const about = make("p", { class: "aside" }, ownerLink(one.owner), ` with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`);
+  const problems = one.problems.filter((problem) => problem !== title.toLowerCase());
+  return item(levelOf(one), heading(title), ...problems.map((problem) => para(sentence(problem))), advice(remedy), para(assumption(one)), about);
+}
+
+/** @param {Cluster[]} all */
+export function clusterSummary(all) {
+  const unknown = all.filter((one) => one.condition === "not_known").length;
+  const acknowledged = all.filter((one) => one.condition === "acknowledged").length;
+  const others = `${unknown ? `, ${count(unknown)} not known yet` : ""}${acknowledged ? `, ${count(acknowledged)} acknowledged` : ""}`;
+  return all.length === 0 ? "None yet." : `${plural(all.length, "cluster")}, ${all.filter(needsAttention).length || "none"} in need of attention${others}.`;
+}
+
+/** Those in need of attention first, and then the largest. */
+function ownerRows() {
+  /** @type {Map<string, { validators: number, all: number, weak: number }>} */
+  const owners = new Map();
+  for (const one of clusters) {
+    const { validators = 0, all = 0, weak = 0 } = owners.get(one.owner) ?? {};
+    owners.set(one.owner, { validators: validators + one.validators, all: all + 1, weak: weak + +needsAttention(one) });
+  }
+  const sorted = [...owners].sort(([, a], [, b]) => b.weak - a.weak || b.validators - a.validators);
+  return sorted.map(([owner, { validators, all, weak }]) => ({ cells: [ownerLink(owner), count(validators), `${count(all)}${weak ? `, ${count(weak)} in need of attention` : ""}`], level: weak ? "watch" : "none" }));
+}
+
+function showOwners() {
+  const rows = ownerRows();
+  const names = ["Owner", "Validators", "Clusters"];
+  put("owners", rows.length ? namedRows(names, rows.slice(0, OWNERS)) : []);
+  byId("owners-more").hidden = rows.length <= OWNERS;
+  if (!isOpen("owners")) return;
+  put("owners-all", namedRows(names, rows.slice(OWNERS, OWNERS + SHOWN)));
+  say("owners-rest", rows.length > OWNERS + SHOWN ? `and ${count(rows.length - OWNERS - SHOWN)} more, which the search finds` : "");
 }
 
 function show() {
-  const worst = clusters.filter((one) => ["bad", "watch"].includes(levelOf(one)));
-  const unread = clusters.filter((one) => levelOf(one) === "none").length;
-  say("clusters-summary", clusters.length === 0 ? "None yet." : `${plural(clusters.length, "cluster")}, ${worst.length || "none"} in need of attention${unread ? `, ${unread} not known` : ""}.`);
-  put("clusters-worst", worst.slice(0, WORST).map(block));
-  showMore("clusters", clusters.length, () => clusters.map(block));
+  say("clusters-summary", clusterSummary(clusters));
+  put("clusters-worst", clusters.filter(needsAttention).slice(0, WORST).map(clusterBlock));
+  showMore("clusters", clusters.length, () => clusters.map(clusterBlock));
+  showOwners();
 }
 
 export async function lookAtClusters() {
-  clusters = (await ask("clusters")).clusters.sort((a, b) => days(a) - days(b));
+  clusters = worstClustersFirst((await ask("clusters")).clusters);
   show();
 }
 
 export function clusterFindings() {
-  const low = clusters.filter((one) => levelOf(one) === "watch").length;
-  return low ? [{ text: `${plural(low, "cluster has", "clusters have")} a runway that is uncertain or under ${LOW_DAYS} days`, place: "clusters" }] : [];
+  const weak = clusters.filter(needsAttention).length;
+  return weak ? [{ text: `${plural(weak, "cluster needs", "clusters need")} attention`, place: "clusters" }] : [];
 }
 
-byId("clusters-more").addEventListener("toggle", show);
+for (const id of ["clusters-more", "owners-more"]) on(id, "toggle", show);

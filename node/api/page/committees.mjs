@@ -1,11 +1,13 @@
 // The committees as the node judges them, and the operators over all of them.
+import { ownerLink } from "./address.mjs";
 import { ask } from "./answers.mjs";
-import { WORST, advice, answer, aside, byId, heading, item, make, on, put, say, showMore, tableRow } from "./elements.mjs";
+import { blamed } from "./causes.mjs";
+import { WORST, advice, answer, aside, byId, heading, item, joined, make, on, put, say, showMore, tableRow } from "./elements.mjs";
 import { node } from "./node.mjs";
 import { inOrder, isExcused, levelOf, memberWords, operatorFault, operatorWords, rankOperators, summary } from "./participation.mjs";
 import { lostByOperator } from "./rewards.mjs";
 import { eth, percent } from "./trends.mjs";
-import { count, isWeak, list, nameOf, operators, plural, sentence, short } from "./words.mjs";
+import { count, isWeak, nameOf, operators, plural, sentence, short } from "./words.mjs";
 /** @import { Committee, Finding, Operator } from "./types.d.ts" */
 
 /** Operators that have a row, and owners that are named. */
@@ -20,20 +22,20 @@ export const committeeIds = () => all.map((one) => one.committee_id);
 const who = ({ operator, own }) => (own ? `${operator} (you)` : nameOf(operator));
 
 /** @param {Committee} committee */
-function block(committee) {
+export function committeeBlock(committee) {
   const { committee_id: id, state, owners, silent } = committee;
   const members = committee.operators.map((one) => {
     const { level, words } = memberWords(committee, one);
     return item(level, make("span", {}, `Operator ${who(one)}`), make("span", {}, words));
   });
   const others = isExcused(committee) ? [] : silent.filter((operator) => !committee.operators.some((one) => one.own && one.operator === operator));
-  const owned = list([...owners.slice(0, OWNERS).map(short), ...(owners.length > OWNERS ? [`${owners.length - OWNERS} more`] : [])]);
+  const owned = joined([...owners.slice(0, OWNERS).map(ownerLink), ...(owners.length > OWNERS ? [`${owners.length - OWNERS} more`] : [])], ", ");
   return make(
     "li",
     { "data-level": levelOf(committee), "data-committee": id, "data-health": state },
     heading(`${committee.acknowledged ? "Acknowledged. " : ""}${sentence(committee.summary)}`),
     advice(others.length ? `Contact ${operators(others)}.` : ""),
-    aside(`${plural(committee.registered_validators, "validator")}${owned && ` of ${owned}`}`),
+    make("p", { class: "aside" }, plural(committee.registered_validators, "validator"), ...(owned.length ? [" of ", ...owned] : [])),
     aside(`committee ${short(id)}`),
     make("ul", { class: "members" }, ...members),
   );
@@ -49,14 +51,14 @@ function operatorRow(one, isLossKnown) {
 export function showCommittees() {
   const lost = lostByOperator();
   const rows = rankOperators(all, lost).slice(0, ROWS).map((one) => operatorRow(one, lost !== undefined));
-  const { level, text } = operatorWords(all);
+  const { level, text } = operatorWords(all, blamed(node.status));
   answer("operators", level, text, rows.length ? [tableRow(["Operator", "Heard", "Delay", "ETH lost"], "none", "th"), ...rows] : []);
   say("committees-summary", summary(all));
   // beside a committee in trouble, those that are well would only push the rest down
   const weak = all.filter((one) => isWeak({ level: levelOf(one) }));
   const shown = (weak.length ? weak : all).slice(0, WORST);
-  put("committees-worst", shown.map(block));
-  showMore("committees", all.length, () => all.map(block));
+  put("committees-worst", shown.map(committeeBlock));
+  showMore("committees", all.length, () => all.map(committeeBlock));
   byId("committees-more").hidden = all.length === shown.length;
 }
 

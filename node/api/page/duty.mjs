@@ -1,4 +1,5 @@
-// What the record of a failed duty says in words: who led, who was missing, who was late. The rules are those of `capstan duty SLOT`.
+// What the record of a lost duty says in words: who led, who was missing, who was late. The rules are those of `capstan duty SLOT`.
+import { reachedNoBlock, roleWords } from "./results.mjs";
 import { list, operators, plain, plural, seconds } from "./words.mjs";
 /** @import { Duty, Part, Reason, Story, Times } from "./types.d.ts" */
 
@@ -6,7 +7,7 @@ import { list, operators, plain, plural, seconds } from "./words.mjs";
 const LATE = 150_000;
 
 /** What every operator does for a duty, in order. @type {[Part, string][]} */
-const STEPS = [
+export const STEPS = [
   ["pre_signatures", "pre-consensus signature"],
   ["proposals", "proposal"],
   ["prepares", "prepare"],
@@ -19,17 +20,10 @@ const IN_A_ROUND = ["proposals", "prepares", "commits"];
 const WITHOUT_PRE_SIGNATURES = ["attester", "sync_committee"];
 const WITH_CONSENSUS = ["attester", "aggregator", "proposer", "sync_committee", "sync_committee_contribution"];
 
-/** @type {Record<string, string>} */
-const ROLES = {
-  attester: "attestation",
-  aggregator: "aggregate",
-  proposer: "block",
-  sync_committee: "sync committee message",
-  sync_committee_contribution: "sync committee contribution",
-  validator_registration: "builder registration",
-  voluntary_exit: "voluntary exit",
-  payload_attester: "payload attestation",
-  proposer_preferences: "proposer preferences",
+/** The node explains only why duties fail. */
+export const NOT_INCLUDED = {
+  meaning: "A beacon node accepted the signed duty, but the chain does not have it.",
+  advice: "Check when it was submitted. If that was late, its steps show who delayed it. If not, check the beacon node's peers and its head.",
 };
 
 /** @param {number} size of the committee */
@@ -120,7 +114,8 @@ function wrong(duty) {
 /** @param {Duty[]} alike @param {Record<string, Reason>} reasons @returns {Story} */
 function tell(alike, reasons) {
   const duty = alike[0];
-  const reason = duty.reason ? reasons[duty.reason] : undefined;
+  const isInVain = reachedNoBlock(duty);
+  const reason = isInVain ? NOT_INCLUDED : reasons[duty.reason ?? ""];
   const who = alike.length === 1 ? `validator ${duty.validator_index}` : plural(alike.length, "validator");
   const own = duty.own_operator == null ? "" : `; this node is ${duty.own_operator}`;
   /** @type {[string, string[]][]} */
@@ -136,18 +131,18 @@ function tell(alike, reasons) {
     ["Validators", alike.length === 1 ? [] : [alike.map((one) => one.validator_index).join(", ")]],
   ];
   return {
-    title: `${ROLES[duty.role] ?? plain(duty.role)} of ${who}: ${plain(duty.reason ?? "failed")}`,
+    title: `${roleWords(duty.role)} of ${who}: ${isInVain ? "reached no block" : plain(duty.reason ?? "failed")}`,
     meaning: reason?.meaning ?? "",
     rows: rows.map(([name, lines]) => /** @type {[string, string[]]} */ ([name, lines.filter(Boolean)])).filter(([, lines]) => lines.length > 0),
   };
 }
 
 // Validators of one committee whose duties went the same way are told of together.
-/** The failed duties of a slot. @param {Duty[]} duties @param {Record<string, Reason>} reasons */
+/** The duties of a slot that failed or reached no block. @param {Duty[]} duties @param {Record<string, Reason>} reasons */
 export function stories(duties, reasons) {
   /** @type {Map<string, Duty[]>} */
   const groups = new Map();
-  for (const duty of duties.filter((one) => one.outcome === "failed")) {
+  for (const duty of duties.filter((one) => one.outcome === "failed" || reachedNoBlock(one))) {
     const { committee_id, role, reason } = duty;
     const way = JSON.stringify([committee_id, role, reason, tell([{ ...duty, waits: {} }], reasons).rows]);
     groups.set(way, [...(groups.get(way) ?? []), duty]);

@@ -12,12 +12,12 @@ const finding = (name, text) => ({ ...fact(name, text, "watch"), isFinding: true
 /** A detail unless it is wrong. @param {string} name @param {string} text @param {boolean} isWrong */
 const checked = (name, text, isWrong) => (isWrong ? fact(name, text, "watch") : detail(name, text));
 
-/** @param {Status} status @returns {Fact} */
-function registryFact({ registry = {}, safety }) {
+/** @param {Status} status @param {number} since @returns {Fact} */
+function registryFact({ registry = {}, safety }, since) {
   const age = safety?.registry?.seconds;
   const { block, blocks_behind: behind = 0 } = registry;
   if (block == null) return fact("Registry", "not read yet");
-  const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
+  const text = `block ${count(block)}${age == null ? "" : `, ${span(age + since)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
   return safety?.registry?.is_too_old ? fact("Registry", `${text}: stale, nothing is signed`, "bad") : fact("Registry", text, "good");
 }
 
@@ -108,13 +108,13 @@ function countFacts(name, counts = {}) {
   return all.length === 0 ? [] : [detail(name, all.map(([what, number]) => `${plain(what)} ${count(number)}`).join(", "))];
 }
 
-/** @param {Status} status @returns {Fact[]} the worst first */
-export function facts(status) {
+/** @param {Status} status @param {number} [since] its age in seconds @returns {Fact[]} the worst first */
+export function facts(status, since = 0) {
   const { forks = [], safety = {}, registry = {}, duties } = status;
   /** @type {Fact[]} */
   const all = [
     ...forks.map((fork) => fact("Fork", fork.detail, fork.is_urgent ? "bad" : "watch")),
-    registryFact(status),
+    registryFact(status, since),
     ...completenessFacts(registry),
     executionFact(status),
     clockFact(status),

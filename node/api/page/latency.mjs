@@ -1,8 +1,9 @@
 // The latency of attestations, from a sample: a record has over a kilobyte, and an epoch may have thousands.
+import { placeOfEpochs } from "./address.mjs";
 import { ask } from "./answers.mjs";
 import { chart } from "./chart.mjs";
 import { committeeIds } from "./committees.mjs";
-import { say } from "./elements.mjs";
+import { put, say } from "./elements.mjs";
 import { epochLength, epochOf } from "./node.mjs";
 import { SPAN, historyStart, historyStretches, historyWords, recorded, slotsIn } from "./slots.mjs";
 import { latencyColumn } from "./trends.mjs";
@@ -42,5 +43,5 @@ export async function lookAtLatency() {
   // the newest has had no time for a sample
   if (!columns.at(-1)?.values) columns.pop();
   say("latency-range", columns.length ? historyWords() : "");
-  chart("latency-chart", "ms from start to submission", columns, true);
+  put("latency-chart", chart("ms from start to submission", columns, { placeOf: placeOfEpochs, isLine: true }));
 }

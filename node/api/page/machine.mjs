@@ -1,7 +1,7 @@
 // This machine's disks, clock, registry and guards.
 import { byId, make, put, row } from "./elements.mjs";
 import { diskFact, facts } from "./facts.mjs";
-import { node } from "./node.mjs";
+import { node, statusAge } from "./node.mjs";
 /** @import { Disk, Fact } from "./types.d.ts" */
 
 /** @param {Fact} fact */
@@ -19,7 +19,7 @@ function diskLine(disk) {
 export function showMachine() {
   const { status } = node;
   if (!status) return;
-  const all = facts(status);
+  const all = facts(status, statusAge());
   const details = all.filter((fact) => fact.isDetail);
   put("facts", [...(status.disks ?? []).map(diskLine), ...all.filter((fact) => !fact.isDetail).map(line)]);
   put("facts-all", details.map(line));

@@ -7,6 +7,8 @@ export const node = {
   answeredAt: 0,
   /** Why there is no answer now; none if there is one. @type {string | null} */
   silence: null,
+  /** Whether that is because the node wants its token. */
+  isLocked: false,
 };
 
 // Until the node knows its chain, that of the public networks stands in.
@@ -28,5 +30,20 @@ export const lengthOf = (slots) => (slots * slotMillis()) / 1000;
 
 /** When a slot starts, in milliseconds since 1970. @param {number} slot */
 export const timeOf = (slot) => (node.status?.genesis_time ?? 0) * 1000 + slot * slotMillis();
+
+/** Between two looks at least, however short the slots are. */
+const LEAST_MS = 2_000;
+
+/** The time between two looks. */
+export const paceMillis = () => Math.max(LEAST_MS, slotMillis());
+
+/** Whether what came at this time is two slots old. @param {number} millis since 1970; 0 if nothing came */
+export const isOld = (millis) => millis > 0 && Date.now() - millis >= 2 * paceMillis();
+
+/** In seconds. Ages go on while the node is silent. */
+export const statusAge = () => Math.max(0, Date.now() - node.answeredAt) / 1000;
+
+/** Below 0 for a slot to come. It counts from the node's slot, since the reader's clock may be wrong. @param {number} slot */
+export const secondsSince = (slot) => lengthOf(slotNow() - slot) + statusAge();
 
 export const validatorCount = () => Object.values(node.status?.validators?.by_state ?? {}).reduce((a, b) => a + b, 0);

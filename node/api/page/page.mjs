@@ -1,37 +1,37 @@
 // The operator's page: asks the node every slot, and has each section show what it says.
-import { Refusal, ask } from "./answers.mjs";
+import { onMove } from "./address.mjs";
+import { Locked, Refusal, ask } from "./answers.mjs";
 import { showAge, showBanner } from "./banner.mjs";
 import { showBeaconNodes } from "./beacon.mjs";
-import { lookAtBlocks } from "./blocks.mjs";
+import { lookAtBlocks, showBlocks } from "./blocks.mjs";
 import { lookAtClusters } from "./clusters.mjs";
 import { lookAtCommittees, showCommittees } from "./committees.mjs";
 import { make } from "./elements.mjs";
 import { showGrid } from "./grid.mjs";
 import { lookAtLatency } from "./latency.mjs";
 import { showMachine } from "./machine.mjs";
-import { node, slotMillis } from "./node.mjs";
-import { doubtParts, part, updateParts } from "./parts.mjs";
+import { node, paceMillis } from "./node.mjs";
+import { doubtParts, markOldParts, part, updateParts } from "./parts.mjs";
 import { lookAtPeers } from "./peers.mjs";
-import { onRange } from "./range.mjs";
+import { startRange } from "./range.mjs";
 import { lookAtRewards } from "./rewards.mjs";
 import { showScore } from "./score.mjs";
+import { startSearch } from "./search.mjs";
 import { lookAtHistory, lookAtSlots } from "./slots.mjs";
+import { askForToken, onToken, tokenWasAccepted } from "./token.mjs";
 import { showUpcoming } from "./upcoming.mjs";
-import { lookAtValidators } from "./validators.mjs";
+import { showValidators } from "./validators.mjs";
+import { lookAtView, markOldView, startViews, viewTitle } from "./views.mjs";
 import { useNames } from "./words.mjs";
 import { showWorking } from "./working.mjs";
-
-/** Between two looks while nobody sees the page; its title still tells. */
-const HIDDEN_MS = 60_000;
-/** Between two looks at least, however short the slots are. */
-const LEAST_MS = 2_000;
 
 const slots = part(["working", "duties"], async () => {
   await lookAtSlots();
   showWorking();
-  await showGrid();
+  showGrid();
 });
-part(["latency"], lookAtLatency, part(["history"], lookAtHistory, slots));
+const history = part(["history"], () => lookAtHistory().then(showWorking), slots);
+part(["latency"], lookAtLatency, history);
 const rewards = part(["rewards", "income"], async () => {
   await lookAtRewards();
   // the operators' table has what each of them cost
@@ -45,7 +45,7 @@ part(["beacon"], showBeaconNodes);
 part(["chain"], showMachine);
 part(["clusters"], lookAtClusters);
 part(["peers"], lookAtPeers);
-part(["validators"], lookAtValidators);
+part(["validators"], showValidators);
 
 async function look() {
   try {
@@ -54,13 +54,33 @@ async function look() {
     if (!said.operator) throw new Error();
     Object.assign(node, { status: said, silence: null, answeredAt: Date.now() });
     useNames(said.operator_names?.by_id ?? {});
+    tokenWasAccepted();
   } catch (error) {
+    node.isLocked = error instanceof Locked;
+    if (node.isLocked) askForToken();
     node.silence = error instanceof Refusal ? `It says: ${error.message}.` : "";
   }
-  if (node.silence !== null || document.hidden) doubtParts();
-  else updateParts(showBanner);
+  const isSeen = node.silence === null && !document.hidden;
+  if (isSeen && !viewTitle()) updateParts(showBanner);
+  else doubtParts();
+  if (isSeen) void lookAtView().then(showTime);
+  showTime();
+}
+
+/** What changes as time passes, whether or not the node answers. */
+function showTime() {
   showAge();
   showBanner();
+  markOldParts();
+  markOldView();
+}
+
+function tick() {
+  showTime();
+  if (!node.status || document.hidden || viewTitle()) return;
+  showMachine();
+  showUpcoming();
+  showBlocks();
 }
 
 let isWoken = false;
@@ -84,13 +104,27 @@ const pause = (millis) =>
 async function follow() {
   for (;;) {
     isWoken = false;
-    await look();
-    if (!isWoken) await pause(document.hidden ? HIDDEN_MS : Math.max(LEAST_MS, slotMillis()));
+    // every try without the right token is a warning in the node's log
+    if (!node.isLocked) await look();
+    if (!isWoken) await pause(paceMillis());
   }
 }
 
 for (const title of document.querySelectorAll("h2")) title.after(make("p", { class: "trouble", id: `${title.parentElement?.id}-trouble` }));
-document.addEventListener("visibilitychange", wake);
-onRange(wake);
-setInterval(showAge, 1000);
+startRange();
+startViews();
+startSearch();
+onMove(() => {
+  showTime();
+  wake();
+});
+onToken(() => {
+  node.isLocked = false;
+  wake();
+});
+document.addEventListener("visibilitychange", () => {
+  tick();
+  wake();
+});
+setInterval(tick, 1000);
 void follow();

@@ -56,8 +56,8 @@ export function rankOperators(committees, lost = {}) {
 /** @param {Operator} one */
 export const operatorFault = ({ missing, bad_signatures }) => (missing ? "silent" : bad_signatures ? "bad signatures" : "");
 
-/** Who is the problem. @param {Committee[]} committees @returns {{ level: Level, text: string }} */
-export function operatorWords(committees) {
+/** Who is the problem. @param {Committee[]} committees @param {number[]} [blamed] by the causes, which are quicker than the states @returns {{ level: Level, text: string }} */
+export function operatorWords(committees, blamed = []) {
   const ranked = rankOperators(committees);
   const weak = ranked.filter(isWeak);
   /** @param {string} state */
@@ -66,22 +66,22 @@ export function operatorWords(committees) {
   if (weak[0]?.level !== "bad" && deaf) return { level: "bad", text: `This node does not hear ${plural(deaf, "committee")}` };
   if (weak[0]?.level !== "bad" && undecided) return { level: "bad", text: `${plural(undecided, "committee decides", "committees decide")} nothing` };
   // the rows below have their names
-  const ids = weak.map((one) => one.operator).sort((a, b) => a - b);
-  if (weak.length) return { level: weak[0].level, text: weak.length > 2 ? `${weak.length} of ${ranked.length} have problems` : `Check operator${weak.length > 1 ? "s" : ""} ${list(ids)}` };
+  const ids = [...new Set([...weak.map((one) => one.operator), ...blamed])].sort((a, b) => a - b);
+  if (ids.length) return { level: weak[0]?.level ?? "watch", text: ids.length > 2 ? `${ids.length} of ${ranked.length} have problems` : `Check operator${ids.length > 1 ? "s" : ""} ${list(ids)}` };
   const known = ranked.filter((one) => one.isJudged).length;
   if (known === 0) return { level: "none", text: "Not known" };
   return known < ranked.length ? { level: "none", text: `${known} take part, ${ranked.length - known} not known` } : { level: "good", text: `All ${known} take part` };
 }
 
 /** @type {Record<string, string>} */
-const COUNTED = { no_quorum: "without a quorum", never_decides: "deciding nothing", not_heard: "not heard by this node", needs_everyone: "at risk", working: "working" };
+const COUNTED = { no_quorum: "without a quorum", never_decides: "deciding nothing", not_heard: "not heard by this node", needs_everyone: "at risk", working: "working", idle: "without an active validator" };
 
 /** @param {Committee[]} committees the worst first */
 export function summary(committees) {
   /** @type {Map<string, number>} */
   const counts = new Map();
   for (const one of committees) {
-    const words = isExcused(one) ? "acknowledged" : (COUNTED[one.state] ?? "not known");
+    const words = isExcused(one) ? "acknowledged" : (COUNTED[one.state] ?? "not known yet");
     counts.set(words, (counts.get(words) ?? 0) + 1);
   }
   const silent = rankOperators(committees).filter((one) => one.missing);

@@ -1,8 +1,9 @@
 // Keeps the sections up to date, each at its own pace: a long history must not hold up the banner.
 import { Refusal, messageOf } from "./answers.mjs";
 import { byId, say } from "./elements.mjs";
+import { isOld } from "./node.mjs";
 
-/** `problem` is empty while the part is up to date, and null while that is not known. @typedef {{ ids: string[], show: () => Promise<void> | void, needs: Section[], problem: string | null, isBusy: boolean, isDue: boolean }} Section */
+/** `problem` is empty while the part is up to date, and null while that is not known. @typedef {{ ids: string[], show: () => Promise<void> | void, needs: Section[], problem: string | null, isBusy: boolean, isDue: boolean, shownAt: number }} Section */
 
 /** @type {Section[]} */
 const all = [];
@@ -10,7 +11,7 @@ const all = [];
 /** What one question fills. @param {string[]} ids of its sections @param {Section["show"]} show @param {Section[]} needs whose answers it builds on */
 export function part(ids, show, ...needs) {
   /** @type {Section} */
-  const made = { ids, show, needs, problem: null, isBusy: false, isDue: false };
+  const made = { ids, show, needs, problem: null, isBusy: false, isDue: false, shownAt: 0 };
   all.push(made);
   return made;
 }
@@ -21,6 +22,7 @@ async function attempt(one) {
   if (inherited) return inherited;
   try {
     await one.show();
+    one.shownAt = Date.now();
     return "";
   } catch (error) {
     if (!(error instanceof Refusal)) console.warn(error);
@@ -40,6 +42,7 @@ async function run(one, changed) {
       say(`${id}-trouble`, one.problem);
       byId(id).hidden = false;
     }
+    markOldParts();
     changed();
     for (const next of all) if (next.needs.includes(one)) void run(next, changed);
   }
@@ -56,5 +59,10 @@ export function doubtParts() {
   for (const one of all) one.problem = null;
 }
 
+/** A section loses its colours once its own answer is old, whatever the banner says. */
+export function markOldParts() {
+  for (const { ids, shownAt } of all) for (const id of ids) byId(id).classList.toggle("stale", isOld(shownAt));
+}
+
 /** Whether every section has its answer: only then nothing is known to be wrong. */
-export const isWhole = () => all.every(({ problem }) => problem === "");
+export const isWhole = () => all.every(({ problem, shownAt }) => problem === "" && !isOld(shownAt));

@@ -1,6 +1,6 @@
-// Past and coming proposals and sync committee duties, in words. Everything here is pure.
+// Past proposals, in words. Everything here is pure.
 import { eth } from "./trends.mjs";
-import { list, plain, plural } from "./words.mjs";
+import { plain } from "./words.mjs";
 /** @import { BlockRow, Duty, RewardedBlock } from "./types.d.ts" */
 
 /** @param {string | null | undefined} wei */
@@ -28,13 +28,7 @@ export function rewardedRow({ slot, validator_index: validator, missed_because: 
 export function recordedRow({ slot, validator_index: validator, outcome, reason, block, included, warnings = [] }) {
   const row = { slot, validator, value: "", reward: "" };
   if (warnings.includes("not_canonical")) return { ...row, level: "bad", outcome: "submitted, but not in the chain" };
-  if (outcome === "failed" && !included) return { ...row, level: "watch", outcome: `failed here: ${plain(reason ?? "not known")}` };
+  if (outcome === "failed" && !included) return { ...row, level: "bad", outcome: `missed: ${plain(reason ?? "not known")}` };
   if (outcome === "running") return { ...row, level: "none", outcome };
   return { ...row, level: "none", outcome: `${included ? "in the chain" : "submitted"}${builtBy(block?.origin)}`, value: offered(block?.value_wei), reward: "not read yet" };
 }
-
-/** Validators that are named at most. */
-const NAMED = 4;
-
-/** @param {number[]} indices */
-export const validatorWords = (indices) => (indices.length > NAMED ? plural(indices.length, "validator") : `validator${indices.length === 1 ? "" : "s"} ${list(indices)}`);

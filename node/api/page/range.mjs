@@ -1,4 +1,5 @@
 // The time range of rewards, blocks and charts. It stands in the address, so that a reload or a bookmark keeps it.
+import { amend, here, onMove } from "./address.mjs";
 import { byId, make, put } from "./elements.mjs";
 
 const HOUR = 3600;
@@ -11,25 +12,17 @@ const RANGES = [
 ];
 const USUAL = RANGES[1];
 
-/** @param {string | null | undefined} wanted */
-const named = (wanted) => RANGES.find(({ key }) => key === wanted);
-
-let chosen = named(new URLSearchParams(location.search).get("range")) ?? USUAL;
-
-export const range = () => chosen;
+export const range = () => RANGES.find(({ key }) => key === here().get("range")) ?? USUAL;
 
 /** Whether somebody has asked for more than every visit costs the node. */
-export const isLong = () => chosen.seconds > USUAL.seconds;
+export const isLong = () => range().seconds > USUAL.seconds;
 
-const show = () => put("range", RANGES.map((one) => make("button", { "data-range": one.key, "aria-pressed": String(one === chosen) }, one.label)));
+const show = () => put("range", RANGES.map((one) => make("button", { "data-range": one.key, "aria-pressed": String(one === range()) }, one.label)));
 
-/** @param {() => void} changed */
-export function onRange(changed) {
+export function startRange() {
   show();
+  onMove(show);
   byId("range").addEventListener("click", ({ target }) => {
-    chosen = (target instanceof HTMLElement && named(target.dataset.range)) || chosen;
-    history.replaceState(null, "", `?range=${chosen.key}${location.hash}`);
-    show();
-    changed();
+    if (target instanceof HTMLElement && target.dataset.range) amend({ range: target.dataset.range });
   });
 }

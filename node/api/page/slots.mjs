@@ -1,11 +1,12 @@
 // The counts of duties by slot: the newest at every look, older ones once, and their chart.
+import { placeOfEpochs } from "./address.mjs";
 import { ask } from "./answers.mjs";
 import { chart } from "./chart.mjs";
-import { say } from "./elements.mjs";
+import { put, say } from "./elements.mjs";
 import { epochLength, epochOf, epochsIn, lengthOf, slotNow, startOf, validatorCount } from "./node.mjs";
 import { isLong, range } from "./range.mjs";
 import { MOST_EPOCHS, dutyColumn, epochsToLoad, stretches } from "./trends.mjs";
-import { span } from "./words.mjs";
+import { NO_BLOCK, failures, span } from "./words.mjs";
 /** @import { Reason, Slot } from "./types.d.ts" */
 
 /** Epochs of the grid. */
@@ -34,11 +35,20 @@ export function slotsIn(from, to) {
 export const recentSlots = () => slotsIn(startOf(RECENT), Infinity);
 
 /** @param {number} from @param {number} to */
+export async function askSlots(from, to) {
+  const all = [];
+  for (let start = from; start <= to; start += SPAN) all.push(...(await ask("slots", { from_slot: start, to_slot: Math.min(to, start + SPAN - 1) })).slots);
+  return all;
+}
+
+/** @param {number} from @param {number} to */
 async function load(from, to) {
-  for (let start = from; start <= to; start += SPAN) {
-    const { slots } = await ask("slots", { from_slot: start, to_slot: Math.min(to, start + SPAN - 1) });
-    for (const one of slots) recorded.slots.set(one.slot, one);
-  }
+  for (const one of await askSlots(from, to)) recorded.slots.set(one.slot, one);
+}
+
+/** Has the node explain its reasons, if one of these is new. @param {string[]} names */
+export async function knowReasons(names) {
+  if (names.some((name) => name !== NO_BLOCK && !(name in recorded.reasons))) recorded.reasons = (await ask("reasons")).reasons;
 }
 
 export async function lookAtSlots() {
@@ -50,8 +60,7 @@ export async function lookAtSlots() {
   await load(isNew ? start : Math.max(recorded.first, recorded.last - 2 * epochLength() + 2), slot);
   recorded.last = slot;
   for (; recorded.first < startOf(MOST_EPOCHS); recorded.first += 1) recorded.slots.delete(recorded.first);
-  const isUnknown = (/** @type {Slot} */ one) => Object.keys(one.reasons ?? {}).some((reason) => !(reason in recorded.reasons));
-  if (recentSlots().some(isUnknown)) recorded.reasons = (await ask("reasons")).reasons;
+  await knowReasons(failures(recentSlots()).map(({ reason }) => reason));
 }
 
 /** The first slot of the charts of duties. What came in while the page was open costs nothing more. */
@@ -80,7 +89,7 @@ export const slotsOf = ({ from, to }) => slotsIn(from * epochLength(), (to + 1) 
 
 function show() {
   say("history-range", slotNow() ? historyWords() : "");
-  chart("duties-chart", "duties", historyStretches(32).map((epochs) => dutyColumn(epochs, slotsOf(epochs))));
+  put("duties-chart", chart("duties", historyStretches(32).map((epochs) => dutyColumn(epochs, slotsOf(epochs))), { placeOf: placeOfEpochs }));
 }
 
 export async function lookAtHistory() {

@@ -1,6 +1,6 @@
 // What the charts and the rewards say, as numbers and words. Everything here is pure.
 import { count, plain, plural, sum } from "./words.mjs";
-/** @import { Amounts, Column, Epoch, Finding, RewardedBlock, Slot, Stretch } from "./types.d.ts" */
+/** @import { Amounts, Column, Earnings, Epoch, Finding, RewardedBlock, Slot, Stretch } from "./types.d.ts" */
 
 /** Epochs of duties that the page holds at most. */
 export const MOST_EPOCHS = 256;
@@ -32,10 +32,28 @@ export const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 1
 /** @param {number} gwei */
 export const eth = (gwei) => `${gwei > 0 && gwei < 1000 ? "<0.000001" : gwei && (gwei / 1e9).toFixed(Math.abs(gwei) < 1e8 ? 6 : 4)} ETH`;
 
+/** @param {string} amount with 18 decimals @param {string} asset */
+export const tokens = (amount, asset) => `${(Number(amount) / 1e18).toLocaleString("en", { maximumSignificantDigits: 4 })} ${asset}`;
+
+/** @param {Earnings | null | undefined} earnings */
+export function earningsWords(earnings) {
+  if (!earnings?.amounts.length) return "not known yet";
+  const held = earnings.amounts.filter(({ amount }) => Number(amount) > 0);
+  return (held.length ? held : earnings.amounts.slice(0, 1)).map(({ amount, asset }) => tokens(amount, asset)).join(" and ");
+}
+
+/** The largest parts, and the others as one, so that they add up to their sum. @param {{ name: string, amount: number }[]} parts @param {number} named @param {string} others */
+export function withRest(parts, named, others) {
+  const sorted = parts.toSorted((a, b) => b.amount - a.amount);
+  const rest = sorted.slice(named);
+  return rest.length < 2 ? sorted : [...sorted.slice(0, named), { name: `${rest.length} ${others}`, amount: rest.reduce((all, one) => all + one.amount, 0) }];
+}
+
 /** Epochs without records are not known: the node may have been off. @param {Stretch} epochs @param {Slot[]} slots @returns {Column} */
 export function dutyColumn(epochs, slots) {
-  const { submitted, failed } = sum(slots);
-  return submitted + failed ? { ...epochs, values: [submitted, failed], text: `${count(submitted)} submitted, ${count(failed)} failed` } : epochs;
+  const { submitted, failed, not_included: absent } = sum(slots);
+  const text = `${count(submitted)} submitted${absent ? ` (${count(absent)} reached no block)` : ""}, ${count(failed)} failed`;
+  return submitted + failed ? { ...epochs, values: [submitted - absent, failed + absent], text } : epochs;
 }
 
 /** @param {Stretch} epochs @param {number[]} times in milliseconds @returns {Column} */
@@ -117,13 +135,13 @@ export function rewardWords(asked, blocks) {
     return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? last?.unknown_parts?.[0]?.why ?? ""), rows: [] };
   }
   const { earned, ideal, missed } = gwei;
-  const causes = Object.entries(gwei.lost_by_cause).sort((a, b) => b[1] - a[1]);
+  const causes = Object.entries(gwei.lost_by_cause).map(([cause, amount]) => ({ name: plain(cause), amount }));
   const proposed = blocks.filter((one) => !one.missed_because);
   const paid = proposed.map(({ received_wei: wei }) => (wei == null ? null : Number(wei) / 1e9));
   const unchecked = proposed.filter((one) => one.received_state === "unchecked").length;
   /** @type {[string, string][]} */
   const rows = [["Lost", eth(ideal - earned)]];
-  for (const [cause, lost] of causes.slice(0, 3)) rows.push([`– ${plain(cause)}`, eth(lost)]);
+  for (const { name, amount } of withRest(causes, 3, "other causes")) rows.push([`– ${name}`, eth(amount)]);
   if (paid.length) rows.push(["MEV and fees, on top", `${partly(paid, paid.filter((one) => one === null).length)}${unchecked ? `, ${unchecked} unchecked` : ""}`]);
   if (missed.length) rows.push(["MEV and fees missed", partly(missed.map((one) => one.gwei), missed.reduce((all, one) => all + one.unknown, 0))]);
   const begun = epochs[0] === asked[0] ? "" : ", all that are on record";

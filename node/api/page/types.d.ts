@@ -87,10 +87,25 @@ export interface ScoreWindow {
   periods: { time: number; lost: number }[];
 }
 
+export interface Earnings {
+  block: number;
+  amounts: { asset: string; amount: string }[];
+}
+
+export interface Inclusion {
+  role: string;
+  included: number;
+  missed: number;
+  validators: number[];
+}
+
 export interface Status {
   version: string;
   network: string;
   ready: boolean;
+  condition: string;
+  committees?: Record<string, number>;
+  inclusion?: Inclusion[];
   causes?: Cause[];
   is_observer?: boolean;
   slots_per_epoch?: number;
@@ -101,7 +116,7 @@ export interface Status {
   operator_names?: { by_id: Record<string, string>; problem: string | null };
   disks?: Disk[];
   signer?: { address: string; is_up: boolean; problem: string | null } | null;
-  operator: { id: number | null };
+  operator: { id: number | null; earnings?: Earnings | null };
   registry?: Registry;
   beacon?: { nodes?: BeaconNode[] };
   validators?: { by_state?: Record<string, number> };
@@ -122,6 +137,7 @@ export interface Slot {
   failed: number;
   running: number;
   not_selected: number;
+  not_included?: number;
   proposals?: number;
   reasons?: Record<string, number>;
 }
@@ -189,6 +205,11 @@ export interface Rewards {
 }
 
 export interface Cluster {
+  condition: string;
+  problems: string[];
+  committee_id: string;
+  committee: Committee | null;
+  fee_recipient: string;
   owner: string;
   operators: number[];
   validators: number;
@@ -227,6 +248,11 @@ export interface Validator {
   committee_id: string;
   state: string;
   because: string;
+  owner: string | null;
+  operators: number[];
+  slashed?: boolean;
+  effective_balance?: number | null;
+  withdrawal_credentials?: string | null;
 }
 
 export interface ValidatorsPage {
@@ -282,6 +308,11 @@ export interface Answers {
 export type Level = "bad" | "watch" | "good" | "none";
 /** One operator over all committees. It is `missing` in so many, of which `blocking` have no quorum; `late` is its worst median in milliseconds, or -1; `lost` is in gwei. */
 export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isJudged: boolean, late: number, lost: number };
+export type Counts = Pick<Slot, "submitted" | "failed" | "running" | "not_included">;
+/** The fields of an address. */
+export type Place = Partial<Record<"owner" | "validator" | "slot" | "epochs" | "validators" | "search" | "page" | "range", string | number>>;
+/** What is opened in place of the overview. `load` is called every slot; it may `draw` what it has so far, which says whether the view is still open. */
+export type View = { readonly title: string, load: (draw: () => boolean) => Promise<void>, trail?: () => Node[], head: () => Node[], cards: () => Node[] };
 /** Epochs, both included. */
 export type Stretch = { from: number, to: number };
 /** Without `values` it is not known. */

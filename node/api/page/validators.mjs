@@ -1,66 +1,61 @@
-// The validators, by state or one by one.
-import { ask, messageOf } from "./answers.mjs";
-import { SHOWN, aside, byId, fill, isOpen, item, make, on, put, say } from "./elements.mjs";
-import { node } from "./node.mjs";
-import { BAD_STATES, count, plain, statesInUse } from "./words.mjs";
-/** @import { Validator } from "./types.d.ts" */
+// The validators: their states on the overview, and tables of them.
+import { here, link, ownerLink } from "./address.mjs";
+import { Directory, everybody } from "./directory.mjs";
+import { SHOWN, aside, card, joined, make, put, table } from "./elements.mjs";
+import { search } from "./matching.mjs";
+import { node, validatorCount } from "./node.mjs";
+import { BAD_STATES, count, plain, plural, short, statesInUse } from "./words.mjs";
+/** @import { Validator, View } from "./types.d.ts" */
 
-/** Which validators are shown. @type {{ state: string, validator: string, after: string | null, next: string | null, isFirstAnswer: boolean }} */
-const question = { state: "", validator: "", after: null, next: null, isFirstAnswer: true };
+function stateLinks() {
+  const states = statesInUse(node.status?.validators?.by_state ?? {});
+  const links = states.map(([state, number]) => link({ validators: state }, `${count(number)} ${plain(state)}`));
+  return joined(states.length > 1 ? [...links, link({ validators: "all" }, `all ${count(validatorCount())}`)] : links, " · ");
+}
 
-const byState = /** @type {HTMLSelectElement} */ (byId("by-state"));
-const byName = /** @type {HTMLInputElement} */ (byId("by-name"));
+export const showValidators = () => put("validators-summary", validatorCount() ? stateLinks() : ["None yet."]);
 
 /** @param {Validator} validator */
-function validatorBlock({ public_key, index, state, because }) {
-  const line = make("p", { class: "validator" }, make("b", {}, index === null ? "no index yet" : String(index)), " ", make("code", {}, public_key), " ", make("span", {}, plain(state)));
+function validatorRow({ public_key, index, owner, operators, state, because }) {
+  const name = link({ validator: index ?? public_key }, index === null ? "no index yet" : String(index));
   // that a validator is well needs no cause
-  return item(BAD_STATES.includes(state) ? "watch" : "none", line, ...(state === "ready" ? [] : [aside(because)]));
+  const cells = [name, make("code", {}, short(public_key)), owner ? ownerLink(owner) : "", operators.join(", "), state === "ready" ? state : `${plain(state)}: ${because}`];
+  return { cells, level: BAD_STATES.includes(state) ? "watch" : "none" };
 }
 
-export async function lookAtValidators() {
-  const states = statesInUse(node.status?.validators?.by_state ?? {});
-  const all = states.reduce((total, [, number]) => total + number, 0);
-  byId("validators-more").hidden = all === 0;
-  say("validators-summary", all === 0 ? "None yet." : `${states.map(([state, number]) => `${count(number)} ${plain(state)}`).join(", ")}.`);
-  fill(byState, make("option", { value: "" }, "all"), ...states.map(([state, number]) => make("option", { value: state }, `${plain(state)} (${count(number)})`)));
-  if (question.isFirstAnswer && all > 0) {
-    question.isFirstAnswer = false;
-    const worst = states.find(([state]) => BAD_STATES.includes(state));
-    if (worst) question.state = worst[0];
-  }
-  byState.value = question.state;
-  await showValidators();
+/** The page of a list that the address names, with links to the others. @param {Validator[] | null} all @param {string} gap */
+export function validatorTable(all, gap) {
+  if (!all?.length) return [aside(all ? "None." : "Reading…")];
+  const pages = Math.ceil(all.length / SHOWN);
+  const page = Math.min(pages, Math.max(1, Math.floor(Number(here().get("page"))) || 1));
+  const shown = all.slice((page - 1) * SHOWN, page * SHOWN);
+  const turn = (/** @type {number} */ to, /** @type {string} */ text) => (to >= 1 && to <= pages ? [link({ ...Object.fromEntries(here()), page: to }, text)] : []);
+  const position = make("span", {}, `${count((page - 1) * SHOWN + 1)} to ${count((page - 1) * SHOWN + shown.length)} of ${count(all.length)}`);
+  return [
+    aside(gap),
+    make("p", { class: "steps" }, ...(pages > 1 ? [position, ...turn(page - 1, "← Previous"), ...turn(page + 1, "Next →")] : [])),
+    table(["Index", "Key", "Owner", "Operators", "State"], shown.map(validatorRow)),
+  ];
 }
 
-async function showValidators() {
-  if (!isOpen("validators")) return;
-  const { state, validator, after } = question;
-  const { validators, total, next } = await ask("validators", { state, validator, after, limit: SHOWN });
-  // something else was asked meanwhile
-  if (state !== question.state || validator !== question.validator || after !== question.after) return;
-  question.next = next;
-  say("found", total === 0 ? "None found." : total > validators.length ? `${count(validators.length)} of ${count(total)}` : "");
-  put("validators-list", validators.map(validatorBlock));
-  byId("first").hidden = after === null;
-  byId("next").hidden = next === null;
+/** @param {string} state or `all` @returns {View} */
+export function stateView(state) {
+  const directory = state === "all" ? everybody : new Directory({ state });
+  return {
+    title: state === "all" ? "All validators" : `Validators: ${plain(state)}`,
+    load: () => directory.load(),
+    head: () => [make("p", {}, ...stateLinks())],
+    cards: () => [card("view-validators", "By index", { width: "whole" }, ...validatorTable(directory.all, directory.gap))],
+  };
 }
 
-/** @param {Partial<typeof question>} change */
-function askOtherwise(change) {
-  Object.assign(question, { after: null }, change);
-  showValidators().catch((error) => say("validators-trouble", `Not up to date: ${messageOf(error)}.`));
+/** @param {string} text @returns {View} */
+export function searchView(text) {
+  const found = () => everybody.all && search(everybody.all, text).validators;
+  return {
+    title: `Validators that begin with ${text}`,
+    load: () => everybody.load(),
+    head: () => [aside(everybody.all ? plural(found()?.length ?? 0, "validator") : "")],
+    cards: () => [card("view-validators", "By index", { width: "whole" }, ...validatorTable(found(), everybody.gap))],
+  };
 }
-
-on("validators-more", "toggle", () => askOtherwise({}));
-// by state or by name: who looks for one validator wants it whatever its state is
-byState.addEventListener("change", () => {
-  byName.value = "";
-  askOtherwise({ state: byState.value, validator: "" });
-});
-byName.addEventListener("change", () => {
-  byState.value = "";
-  askOtherwise({ state: "", validator: byName.value.trim() });
-});
-on("first", "click", () => askOtherwise({}));
-on("next", "click", () => askOtherwise({ after: question.next }));

@@ -1,5 +1,5 @@
 // Numbers, times, slots, peers and validators as people read them. Nothing here touches the page.
-/** @import { Level, Peer, Slot } from "./types.d.ts" */
+/** @import { Counts, Level, Peer, Slot } from "./types.d.ts" */
 
 const format = new Intl.NumberFormat("en");
 
@@ -45,8 +45,11 @@ export const plain = (name) => name.replaceAll("_", " ");
 /** Keys and hashes by both ends, wherever they stand in a text. @param {string} text */
 export const short = (text) => text.replace(/0x[0-9a-f]{40,}/gi, (hex) => `${hex.slice(0, 8)}…${hex.slice(-4)}`);
 
-/** @param {string} text */
-export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+/** A name of the interface at its start becomes words, and a setting stays as it is written. @param {string} text */
+export function sentence(text) {
+  if (/^[a-z0-9]+\.[a-z]/.test(text)) return text;
+  return text.replace(/^\w+/, (word) => word.charAt(0).toUpperCase() + plain(word.slice(1)));
+}
 
 /** In the reader's time zone. @param {number} millis since 1970 @param {"short" | "medium"} [timeStyle] */
 export const clock = (millis, timeStyle = "short") => new Date(millis).toLocaleTimeString("en-GB", { timeStyle });
@@ -75,24 +78,27 @@ export const isWeak = ({ level }) => level === "bad" || level === "watch";
 
 // --- Slots
 
-/** The worst first. @type {("failed" | "running" | "submitted")[]} */
-const STATES = ["failed", "running", "submitted"];
+/** Stands among the reasons for duties that were submitted in vain. */
+export const NO_BLOCK = "reached_no_block";
 
-/** @param {Slot | undefined} slot @returns {"failed" | "running" | "submitted" | "idle"} */
-export const slotState = (slot) => STATES.find((state) => slot?.[state]) ?? "idle";
+/** The duties that failed or reached no block. @param {Counts | undefined} slot */
+export const lostIn = (slot) => (slot?.failed ?? 0) + (slot?.not_included ?? 0);
 
-/** @param {Slot | undefined} slot */
+/** @param {Counts | undefined} slot @returns {"failed" | "running" | "submitted" | "idle"} */
+export const slotState = (slot) => (lostIn(slot) ? "failed" : slot?.running ? "running" : slot?.submitted ? "submitted" : "idle");
+
+/** @param {Counts | undefined} slot */
 export function slotWords(slot) {
-  const parts = STATES.flatMap((state) => (slot?.[state] ? `${count(slot[state])} ${state}` : []));
-  return parts.join(", ") || "no duty recorded";
+  const parts = /** @type {const} */ (["failed", "running", "submitted"]).flatMap((state) => (slot?.[state] ? `${count(slot[state])} ${state}` : []));
+  return `${parts.join(", ") || "no duty recorded"}${slot?.not_included ? `, of which ${count(slot.not_included)} reached no block` : ""}`;
 }
 
 /** Why duties failed, the most frequent reason first, each with its slots, the newest first. @param {Slot[]} slots */
 export function failures(slots) {
   /** @type {Map<string, { reason: string, count: number, slots: number[] }>} */
   const all = new Map();
-  for (const { slot, reasons } of slots.toSorted((a, b) => b.slot - a.slot)) {
-    for (const [reason, times] of Object.entries(reasons ?? {})) {
+  for (const { slot, reasons, not_included: absent } of slots.toSorted((a, b) => b.slot - a.slot)) {
+    for (const [reason, times] of Object.entries({ ...reasons, ...(absent ? { [NO_BLOCK]: absent } : {}) })) {
       const one = all.get(reason) ?? { reason, count: 0, slots: [] };
       all.set(reason, { reason, count: one.count + times, slots: [...one.slots, slot] });
     }
@@ -102,8 +108,8 @@ export function failures(slots) {
 
 /** @param {Slot[]} slots */
 export function sum(slots) {
-  const total = { submitted: 0, failed: 0, running: 0 };
-  for (const slot of slots) for (const state of STATES) total[state] += slot[state];
+  const total = { submitted: 0, failed: 0, running: 0, not_included: 0 };
+  for (const slot of slots) for (const state of /** @type {const} */ (["submitted", "failed", "running", "not_included"])) total[state] += slot[state] ?? 0;
   return total;
 }
 

@@ -1,40 +1,65 @@
-// How the recent duties ended, and why those failed that did.
+// How the recent duties ended, what the chain did with them, and why those failed that did.
+import { link, slotLink } from "./address.mjs";
 import { denial, losesDuties } from "./causes.mjs";
-import { advice, answer, heading, item, make, para, put, say, tableRow } from "./elements.mjs";
-import { node, slotNow } from "./node.mjs";
-import { RECENT, recentSlots, recorded } from "./slots.mjs";
-import { percent } from "./trends.mjs";
-import { count, failures, plain, sum } from "./words.mjs";
-/** @import { Finding } from "./types.d.ts" */
+import { NOT_INCLUDED } from "./duty.mjs";
+import { advice, answer, heading, joined, make, para, put, say, tableRow } from "./elements.mjs";
+import { epochOf, node, slotNow, timeOf } from "./node.mjs";
+import { roleWords } from "./results.mjs";
+import { RECENT, historyStart, recentSlots, recorded, slotsIn } from "./slots.mjs";
+import { percent, withRest } from "./trends.mjs";
+import { NO_BLOCK, count, failures, lostIn, moment, plain, sentence, sum } from "./words.mjs";
+/** @import { Finding, Inclusion } from "./types.d.ts" */
 
-/** Of the slots with a failure, those that have a button. */
-const BUTTONS = 8;
+/** Of the slots with a failure, those that have a link. */
+const LINKS = 8;
+/** Reasons that have a row. */
+const REASONS = 2;
 
 /** @param {ReturnType<typeof failures>[number]} failure */
-function failureBlock({ reason, count: times, slots }) {
-  const { meaning = "", advice: remedy = "" } = recorded.reasons[reason] ?? {};
-  const more = slots.length > BUTTONS ? [`and ${slots.length - BUTTONS} more`] : [];
-  const buttons = slots.slice(0, BUTTONS).flatMap((slot) => [make("button", { "data-slot": slot }, String(slot)), " "]);
-  const list = make("p", { class: "slots" }, slots.length === 1 ? "Slot " : "Slots ", ...buttons, ...more);
-  return item("watch", heading(`${count(times)} × ${plain(reason)}`), para(meaning), advice(remedy), list);
+export function failureBlock({ reason, count: times, slots }) {
+  const { meaning = "", advice: remedy = "" } = reason === NO_BLOCK ? NOT_INCLUDED : (recorded.reasons[reason] ?? {});
+  const more = slots.length > LINKS ? [` and ${slots.length - LINKS} more`] : [];
+  const list = make("p", { class: "slots", "data-still": "" }, slots.length === 1 ? "Slot " : "Slots ", ...joined(slots.slice(0, LINKS).map(slotLink), " "), ...more);
+  return make("li", { "data-level": "watch", "data-key": reason }, heading(`${count(times)} × ${plain(reason)}`), para(meaning), advice(remedy), list);
+}
+
+/** @param {Inclusion} inclusion */
+const inclusionRow = ({ role, included, missed, validators }) =>
+  tableRow([`${sentence(roleWords(role))}s in the chain`, `${count(included)} of ${count(included + missed)}`], validators.length ? "bad" : "none");
+
+/** An outage must not vanish with the four epochs of the card. */
+function lastLossRow() {
+  const last = slotsIn(historyStart(), Infinity).findLast(lostIn);
+  return last ? [tableRow(["Last duty lost", link({ epochs: epochOf(last.slot) }, moment(timeOf(last.slot)))])] : [];
 }
 
 export function showWorking() {
   const all = recentSlots();
-  const [{ submitted, failed, running }, why] = [sum(all), failures(all)];
+  const { submitted, failed, running, not_included: absent } = sum(all);
+  const why = failures(all);
   const ended = submitted + failed;
-  const figure = ended ? `${percent(submitted, ended)} submitted` : slotNow() ? "None recorded" : "Not known";
-  const rows = [["Submitted", count(submitted)], ["Failed", count(failed)], ...why.slice(0, 2).map((one) => [`– ${plain(one.reason)}`, count(one.count)]), ["Running", count(running)]];
+  const figure = absent > failed ? `${count(absent)} reached no block` : ended ? `${percent(submitted, ended)} submitted` : slotNow() ? "None recorded" : "Not known";
+  const reasons = withRest(why.flatMap((one) => (one.reason === NO_BLOCK ? [] : [{ name: plain(one.reason), amount: one.count }])), REASONS, "other reasons");
+  const rows = [
+    ["Submitted", count(submitted)],
+    ...(absent ? [["– reached no block", count(absent)]] : []),
+    ["Failed", count(failed)],
+    ...reasons.map(({ name, amount }) => [`– ${name}`, count(amount)]),
+    ["Running", count(running)],
+  ];
   // a duty that is never begun leaves no record, so the records alone can look perfect
   const stopped = denial(node.status);
-  const level = stopped ? "bad" : failed || losesDuties(node.status) ? "watch" : ended ? "good" : "none";
-  answer("working", level, stopped || figure, ended ? rows.map((cells) => tableRow(cells)) : []);
+  const level = stopped ? "bad" : failed || absent || losesDuties(node.status) ? "watch" : ended ? "good" : "none";
+  answer("working", level, stopped || figure, [...(ended ? rows.map((cells) => tableRow(cells)) : []), ...lastLossRow()]);
+  const judged = node.status?.inclusion ?? [];
+  put("inclusion", judged.length ? [tableRow(["Submitted, and judged lately", ""], "none", "th"), ...judged.map(inclusionRow)] : []);
   say("working-summary", ended ? `${stopped ? "the" : "of the"} duties recorded in the last ${RECENT} epochs${stopped ? ":" : ""}` : `no duty ended in the last ${RECENT} epochs`);
   put("failures", why.map(failureBlock));
 }
 
 /** @returns {Finding[]} */
 export function dutyFindings() {
-  const { failed, submitted } = sum(recentSlots());
-  return failed ? [{ text: `${count(failed)} of ${count(failed + submitted)} duties failed in the last ${RECENT} epochs`, place: "duties" }] : [];
+  const { failed, submitted, not_included: absent } = sum(recentSlots());
+  const what = absent ? (failed ? "failed or reached no block" : "reached no block") : "failed";
+  return failed + absent ? [{ text: `${count(failed + absent)} of ${count(failed + submitted)} duties ${what} in the last ${RECENT} epochs`, place: "duties" }] : [];
 }

@@ -25,10 +25,17 @@ macro_rules! files {
 }
 
 const FILES: &[(&str, &str, &str)] = files!(
-    "answers" "banner" "beacon" "blocks" "causes" "chart" "clusters" "committees" "duty" "elements" "facts"
-    "grid" "latency" "machine" "node" "page" "participation" "parts" "peers" "proposals" "range" "rewards"
-    "score" "slots" "trends" "upcoming" "validators" "words" "working"
+    "accounts" "address" "answers" "banner" "beacon" "blocks" "causes" "chart" "clusters" "committees"
+    "directory" "duty" "elements" "facts" "grid" "latency" "machine" "matching" "node" "page"
+    "participation" "parts" "peers" "proposals" "range" "records" "results" "rewards" "score" "search"
+    "slots" "token" "trends" "upcoming" "validators" "view-duty" "view-epochs" "view-owner" "view-slot"
+    "view-validator" "views" "words" "working"
 );
+
+/// Whether a path is a file of the page. These are the same at every node, and tell nothing about it.
+pub(crate) fn is_file(path: &str) -> bool {
+    FILES.iter().any(|file| file.0 == path)
+}
 
 /// Strips indentation, empty lines and whole-line comments. `scripts/page.d/server.mjs` does the same, so
 /// that the page is checked as it is served.
@@ -66,7 +73,7 @@ mod tests {
     fn every_script_is_served() {
         for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/page")).unwrap() {
             let path = format!("/{}", entry.unwrap().file_name().display());
-            assert!(!path.ends_with(".mjs") || FILES.iter().any(|file| file.0 == path), "{path}");
+            assert!(!path.ends_with(".mjs") || is_file(&path), "{path}");
         }
     }
 

@@ -58,13 +58,15 @@ impl Token {
         })
     }
 
-    /// The 401 response, which makes a browser prompt for the login.
-    pub(crate) fn challenge() -> Response {
+    /// The 401 response, which makes a browser prompt for the login, unless a script asked: the node's page
+    /// has its own words for that.
+    pub(crate) fn challenge(asked: &HeaderMap) -> Response {
         let why = "missing or wrong API token: send that of api.token_file as `Authorization: Bearer TOKEN`, or as the password of any user";
         let mut answer = Refusal::new(StatusCode::UNAUTHORIZED, why).into_response();
-        answer
-            .headers_mut()
-            .append(header::WWW_AUTHENTICATE, header::HeaderValue::from_static("Basic realm=\"Capstan\""));
+        if !asked.contains_key("x-requested-with") {
+            let basic = header::HeaderValue::from_static("Basic realm=\"Capstan\"");
+            answer.headers_mut().append(header::WWW_AUTHENTICATE, basic);
+        }
         answer
     }
 

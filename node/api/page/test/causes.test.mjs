@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bannerLevel, denial, faultWords, losesDuties, placeOf, stopsBlocks, stopsWords } from "../causes.mjs";
+import { denial, faultWords, losesDuties, placeOf, stopsBlocks, stopsWords, verdictOf } from "../causes.mjs";
 
 const note = (changes) => ({ is_obstacle: false, urgency: "ticket", stops: "nothing", fault: "nobody", committee: null, ...changes });
 const obstacle = (stops) => note({ is_obstacle: true, urgency: "page", stops });
 const status = (...causes) => ({ ready: !causes.some((one) => one.is_obstacle), causes });
 
-test("a ready node is green only while no cause needs anybody", () => {
-  const levels = [status(), status(note({ urgency: "none" })), status(note()), status(note({ urgency: "page" })), status(obstacle("nothing"))].map(bannerLevel);
-  assert.deepEqual(levels, ["good", "good", "watch", "watch", "bad"]);
+test("only the node's verdict that all is well is green", () => {
+  const levels = ["well", "needs_attention", "not_known", "not_ready", "of_a_later_version"].map((condition) => verdictOf({ ready: true, condition }).level);
+  assert.deepEqual(levels, ["good", "watch", "unknown", "bad", "unknown"]);
 });
 
 test("the obstacle that stops most replaces the share of submitted duties", () => {
@@ -25,5 +25,5 @@ test("a note that stops duties takes the green from them, unless it is acknowled
 test("a cause leads to its section, and words of a later version to nothing", () => {
   assert.deepEqual([{ fault: "relay" }, { fault: "not_known", committee: "0x01" }, { fault: "network", committee: "0x01" }].map(note).map(placeOf), ["beacon", "committees", "peers"]);
   const odd = note({ fault: "the_moon", stops: "the_tides" });
-  assert.deepEqual([faultWords(odd), stopsWords(odd), placeOf(odd)], ["", "", undefined]);
+  assert.deepEqual([faultWords(odd), stopsWords(odd, []), placeOf(odd)], ["", "", undefined]);
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { recordedRow, rewardedRow, validatorWords } from "../proposals.mjs";
+import { recordedRow, rewardedRow } from "../proposals.mjs";
 
 const cells = ({ level, outcome, value, reward }) => [level, outcome, value, reward];
 
@@ -18,9 +18,5 @@ test("a new block is in the chain only once it was seen there", () => {
   assert.deepEqual(told({}), ["none", "submitted, built locally", "0 ETH offered", "not read yet"]);
   assert.equal(told({ included: { slot: 1 } })[1], "in the chain, built locally");
   assert.deepEqual(told({ included: { slot: 1 }, warnings: ["not_canonical"] }), ["bad", "submitted, but not in the chain", "", ""]);
-  assert.deepEqual(told({ outcome: "failed", reason: "not_decided" }), ["watch", "failed here: not decided", "", ""]);
-});
-
-test("few validators are named, and many counted", () => {
-  assert.deepEqual([[7], [7, 8], [1, 2, 3, 4, 5]].map(validatorWords), ["validator 7", "validators 7 and 8", "5 validators"]);
+  assert.deepEqual(told({ outcome: "failed", reason: "not_decided" }), ["bad", "missed: not decided", "", ""]);
 });

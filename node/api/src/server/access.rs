@@ -9,8 +9,8 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 
 use super::hosts::{self, OwnHosts};
-use crate::probes;
 use crate::token::{SharedToken, Token};
+use crate::{page, probes};
 
 /// Which callers need the token for reading, while there is one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Access {
         let answer = if is_admitted || probes::is_probe(path) {
             route(request).await
         } else if is_own_host {
-            Token::challenge()
+            Token::challenge(headers)
         } else {
             OwnHosts::refusal().into_response()
         };
@@ -73,6 +73,10 @@ impl Access {
     }
 
     fn is_guarded(&self, request: &Request) -> bool {
+        // The page must load in order to ask for the token.
+        if !self.is_for_metrics && page::is_file(request.uri().path()) {
+            return false;
+        }
         match self.token_for {
             TokenFor::Everybody => true,
             TokenFor::Proxied => hosts::is_proxied(request.headers(), request.version()),

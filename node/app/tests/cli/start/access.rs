@@ -80,9 +80,15 @@ fn without_the_token_only_the_probes_answer_and_give_no_reason() {
     let document: Value = serde_json::from_str(include_str!("../../../../../deploy/openapi.json")).unwrap();
     let routes = document["paths"].as_object().unwrap().keys().map(String::as_str);
     let routes = routes.filter(|path| !["/livez", "/readyz"].contains(path));
-    for path in routes.chain(["/", "/page.mjs", "/openapi.json", "/none", "/livez/../metrics"]) {
+    for path in routes.chain(["/page.mjs/../v1/status", "/openapi.json", "/none", "/livez/../metrics"]) {
         assert!(curl(&place, 401, &format!("--path-as-is {URL}{path}")).contains("Basic realm"));
     }
+    // The page loads, and asks for the token in place of the browser.
+    for path in ["/", "/?slot=7", "/page.mjs"] {
+        curl(&place, 200, &format!("{URL}{path}"));
+        curl(&place, 403, &format!("-H Host:page.example {URL}{path}"));
+    }
+    assert!(!curl(&place, 401, &format!("-H X-Requested-With:page {URL}/v1/status")).contains("Basic realm"));
     for given in [&bearer, &login] {
         curl(&place, 200, &format!("{given} --tls-max 1.2 {URL}/metrics"));
         curl(&place, 401, &format!("{given}x {URL}/metrics"));
@@ -118,7 +124,7 @@ fn a_token_alone_protects_every_port_that_other_machines_reach() {
     let node = answering(&place);
     let api = format!("http://{}:26003", place.address);
     let metrics = format!("http://{}:26004", place.address);
-    for url in [format!("{api}/v1/status"), format!("{api}/"), format!("{metrics}/metrics")] {
+    for url in [format!("{api}/v1/status"), format!("{api}/openapi.json"), format!("{metrics}/metrics")] {
         curl(&place, 401, &url);
         curl(&place, 200, &format!("--oauth2-bearer {TOKEN} {url}"));
     }
