@@ -66,7 +66,7 @@ impl Counter {
 }
 
 enum Transport {
-    Http(Pool),
+    Http(Box<Pool>),
     Ws(Box<Socket>),
 }
 
@@ -163,7 +163,7 @@ impl Client {
                         .max_response_size(most_bytes)
                         .build(url.as_str())
                 };
-                Pool::new(Box::new(build)).map(Transport::Http)
+                Pool::new(build).map(|pool| Transport::Http(Box::new(pool)))
             };
             (http(MAX_RESPONSE_BYTES)?, Some(http(MAX_RANGE_BYTES)?))
         };

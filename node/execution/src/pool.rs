@@ -1,20 +1,16 @@
 //! An HTTP connection pool that is replaced after a timeout. The library sends no HTTP/2 pings and keeps a
 //! connection whose request timed out, so one that a load balancer dropped would be used forever.
 
-use common::sync::Mutex;
 use jsonrpsee::core::client::Error as RpcError;
 use jsonrpsee::http_client::HttpClient;
 
-type Build = Box<dyn Fn() -> Result<HttpClient, RpcError> + Send + Sync>;
-
-pub(crate) struct Pool {
-    build: Build,
-    client: Mutex<HttpClient>,
-}
+pub(crate) struct Pool(common::http::Pool<HttpClient>);
 
 impl Pool {
-    pub(crate) fn new(build: Build) -> Result<Self, RpcError> {
-        Ok(Self { client: Mutex::new(build()?), build })
+    pub(crate) fn new(
+        build: impl Fn() -> Result<HttpClient, RpcError> + Send + Sync + 'static,
+    ) -> Result<Self, RpcError> {
+        common::http::Pool::new(build).map(Self)
     }
 
     /// Sends a request. Pending ones keep their connections.
@@ -22,10 +18,9 @@ impl Pool {
     where
         F: Future<Output = Result<R, RpcError>>,
     {
-        let client = self.client.lock().clone();
-        let answer = request(client).await;
+        let answer = request(self.0.client()).await;
         if matches!(answer, Err(RpcError::RequestTimeout)) {
-            *self.client.lock() = (self.build)()?;
+            self.0.redial();
         }
         answer
     }

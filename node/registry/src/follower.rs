@@ -239,6 +239,10 @@ impl Follower {
                 tracing::info!(client = %name, "no new block for several slots: trying the other execution clients");
                 return FollowError::SwitchClient;
             }
+            // A lone client is connected anew, since its name may point at another machine by now.
+            if stands_still && since.elapsed() > self.timing.leave_after {
+                return FollowError::SwitchClient;
+            }
             if self.wait(client, &mut heads).await.is_none() {
                 // The subscription ends with the connection, or if left unread for long, as during the
                 // initial sync.
@@ -326,14 +330,15 @@ impl Follower {
         }
     }
 
-    /// Handles a client whose head is below the cursor: tries another client, or waits if alone.
+    /// Handles a client whose head is below the cursor: tries another client, or waits if alone, as for one
+    /// that stands still.
     fn handle_lagging_client(&self, client: &Client, head: u64, read: u64) -> Result<bool> {
         let problem = Problem::ClientBehind { url: client.name.to_string(), head, read };
         if self.clients.count() > 1 {
             return Err(FollowError::Client(problem));
         }
         self.report(problem);
-        Ok(false)
+        Ok(true)
     }
 
     /// Applies the next block range while prefetching and verifying the one after, so that CPUs do not wait

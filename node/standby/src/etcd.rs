@@ -9,7 +9,6 @@ use std::time::Duration;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use common::tls::{self, Trust};
 use common::{SafeUrl, Secrets, http};
-use reqwest::Client;
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
@@ -35,7 +34,7 @@ pub struct Tls<'a> {
 
 /// Client for etcd.
 pub struct Etcd {
-    client: Client,
+    pool: http::Pool,
     urls: Vec<SafeUrl>,
     preferred: AtomicUsize,
 }
@@ -129,13 +128,9 @@ impl Etcd {
         tls::config(trust, None).map_err(|error| unusable("ca_file", error.0))?;
         let tls =
             tls::config(trust, tls.identity).map_err(|error| unusable("cert_file and key_file", error.0))?;
-        let client = http::client_with(Some(tls)).timeout(timeout).http1_only().build();
-        let client = client.map_err(|error| StandbyError::Tls(http::cause(&error)))?;
-        Ok(Self {
-            client,
-            urls: urls.into_iter().map(SafeUrl::from).collect(),
-            preferred: AtomicUsize::new(0),
-        })
+        let build = move || http::client_with(Some(tls.clone())).timeout(timeout).http1_only().build();
+        let pool = http::Pool::new(build).map_err(|error| StandbyError::Tls(http::cause(&error)))?;
+        Ok(Self { pool, urls: urls.into_iter().map(SafeUrl::from).collect(), preferred: AtomicUsize::new(0) })
     }
 
     /// The keys under `prefix`, beginning at `from`, that were written in revision `since` or later.
@@ -194,8 +189,8 @@ impl Etcd {
         path: &str,
         request: &Value,
     ) -> Result<T, String> {
-        let request = self.client.post(url.expose_with(&format!("v3/{path}"))).json(request);
-        let response = request.send().await.map_err(|error| http::cause(&error))?;
+        let request = self.pool.client().post(url.expose_with(&format!("v3/{path}"))).json(request);
+        let response = self.pool.send(request).await.map_err(|error| http::cause(&error))?;
         let status = response.status();
         let body = http::body(response, MAX_RESPONSE_BYTES).await.map_err(|error| error.to_string())?;
         let answer = status.is_success().then(|| serde_json::from_slice(&body).ok());
@@ -203,5 +198,23 @@ impl Etcd {
             let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_ERROR_CHARS);
             format!("status {}, {}", status.as_u16(), Secrets::of_url(url.expose()).hide(&text))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use test_support::http::{Name, answering};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failing_member_is_left_when_its_name_points_elsewhere() {
+        let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let name = Name::of(&answering(503).await).await;
+        let urls = vec![name.url.parse().unwrap()];
+        let etcd = Etcd::new(urls, Tls::default(), Duration::from_secs(60)).unwrap();
+        etcd.revoke(1).await.unwrap_err();
+        name.point_at(&answering(200).await);
+        etcd.revoke(1).await.unwrap();
     }
 }

@@ -47,7 +47,7 @@ struct Receiver {
 pub struct Receivers {
     /// The last receiver to accept traces is first, so that a hanging one is not waited for each time.
     all: Vec<Receiver>,
-    client: reqwest::Client,
+    pool: http::Pool,
     /// Secrets of the URLs and headers, which a response may echo.
     secrets: Secrets,
 }
@@ -74,10 +74,13 @@ impl Receivers {
         section.urls.iter().for_each(|url| secrets.add_url(url));
         headers.values().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
-        let client = http::client()?.default_headers(headers).timeout(TIMEOUT).build()?;
+        let build = move || -> anyhow::Result<_> {
+            Ok(http::client()?.default_headers(headers.clone()).timeout(TIMEOUT).build()?)
+        };
+        let pool = http::Pool::new(build)?;
         let receiver = |url| Receiver { url: with_path(url), paused_until: Mutex::default() };
         let all = section.urls.iter().map(|url| url.parse().map(receiver)).collect::<Result<_, _>>()?;
-        Ok(Some(Self { all, client, secrets }))
+        Ok(Some(Self { all, pool, secrets }))
     }
 
     /// Sends each receiver an export without spans, as a test.
@@ -117,7 +120,7 @@ impl Receivers {
         } else {
             ""
         };
-        let sent = self.client.post(url.expose().clone()).body(body).send().await;
+        let sent = self.pool.send(self.pool.client().post(url.expose().clone()).body(body)).await;
         let response =
             sent.map_err(|error| Failure::Unavailable(format!("{url}: {}{hint}", http::cause(&error))))?;
         let status = response.status();

@@ -9,7 +9,7 @@ use journal::{Micros, RoundSpan};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message;
-use test_support::http::{serve, silent_port};
+use test_support::http::{Name, answering, serve, silent_port};
 use test_support::rules::{chain_rules, mainnet};
 use types::{
     BeaconRole, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Round, Slot, ValidatorDuty, ValidatorIndex,
@@ -227,4 +227,17 @@ async fn a_receiver_that_asks_for_a_pause_gets_it_and_the_others_are_still_asked
     receivers.send(&request).await.unwrap_err();
     receivers.send(&request).await.unwrap();
     assert_eq!((paused.len(), asked.len()), (1, 2));
+}
+
+#[tokio::test]
+async fn a_failing_receiver_is_left_when_its_name_points_elsewhere() {
+    let (good, _taken) = receiver(&[]).await;
+    let name = Name::of(&answering(503).await).await;
+    let urls = vec![name.url.clone()];
+    let section = TracesSection { urls, headers_file: None, service_name: String::new() };
+    let mut receivers = Receivers::read(&section).unwrap().unwrap();
+    let request = spans::request(&origin("a"), &[duty(1, Outcome::Submitted)]);
+    receivers.send(&request).await.unwrap_err();
+    name.point_at(&good);
+    receivers.send(&request).await.unwrap();
 }

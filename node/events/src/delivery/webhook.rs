@@ -39,9 +39,15 @@ pub struct Webhook {
     url: SafeUrl,
     /// Signing keys; several during a secret rotation.
     keys: Vec<SigningKey>,
-    client: Client,
+    pool: http::Pool,
     /// The configured one, or the first that was accepted.
     content_type: OnceLock<ContentType>,
+}
+
+/// No proxy and no redirects: they would reach unchecked addresses.
+fn client(policy: Arc<AddressPolicy>, timeout: Duration) -> Result<Client, Invalid> {
+    let client = http::client().map_err(|error| Invalid(error.0))?;
+    client.dns_resolver(policy).timeout(timeout).build().map_err(|error| Invalid(http::cause(&error)))
 }
 
 impl Webhook {
@@ -67,11 +73,9 @@ impl Webhook {
             Some(Host::Ipv6(address)) => policy.check(address.into())?,
             Some(Host::Domain(_)) | None => {}
         }
-        // No proxy and no redirects: they would reach unchecked addresses.
-        let client = http::client().map_err(|error| Invalid(error.0))?;
-        let client = client.dns_resolver(Arc::new(policy)).timeout(timeout).build();
-        let client = client.map_err(|error| Invalid(http::cause(&error)))?;
-        Ok(Self { url: url.into(), keys, client, content_type: OnceLock::new() })
+        let policy = Arc::new(policy);
+        let pool = http::Pool::new(move || client(Arc::clone(&policy), timeout))?;
+        Ok(Self { url: url.into(), keys, pool, content_type: OnceLock::new() })
     }
 
     /// Sends only this type. Without one, plain JSON is tried when the receiver objects to a CloudEvent.
@@ -97,7 +101,8 @@ impl Webhook {
         let timestamp = unix_seconds();
         let signatures: Vec<String> = self.keys.iter().map(|key| key.sign(id, timestamp, body)).collect();
         let request = self
-            .client
+            .pool
+            .client()
             .post(self.url.expose().clone())
             .header(
                 CONTENT_TYPE,
@@ -107,7 +112,7 @@ impl Webhook {
             .header("webhook-timestamp", timestamp)
             .header("webhook-signature", signatures.join(" "))
             .body(body.to_vec());
-        match request.send().await {
+        match self.pool.send(request).await {
             Ok(answer) if answer.status().is_success() => Ok(()),
             Ok(answer) => Err(self.failure(answer).await),
             Err(error) if error.is_connect() || error.is_timeout() => {

@@ -311,3 +311,21 @@ async fn subscribers_are_replaced_in_the_middle_without_a_loss_or_a_repeat() {
     assert_eq!(paused.take(), journal.ids());
     assert_eq!(slow.take().len(), 1, "its first request is still in flight");
 }
+
+#[tokio::test]
+async fn a_failing_receiver_is_left_when_its_name_points_elsewhere() {
+    use test_support::http::{Name, answering};
+    install_tls();
+    let name = Name::of(&answering(503).await).await;
+    let policy = AddressPolicy::allowing(&["127.0.0.1".into()]).unwrap();
+    let webhook = Webhook::new(name.url.parse().unwrap(), vec![key()], policy, TIMEOUT).unwrap();
+    let journal = Journal::new();
+    journal.append(1);
+    let deliveries = journal.deliveries([("one", Target::Webhook(webhook))]);
+    let delivered = while_delivering(&deliveries, async {
+        until(&deliveries, |all| all[0].problem.is_some()).await;
+        name.point_at(&answering(200).await);
+        until(&deliveries, |all| all[0].delivered == 1).await;
+    });
+    tokio::time::timeout(Duration::from_secs(30), delivered).await.expect("the name is followed");
+}

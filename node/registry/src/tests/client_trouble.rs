@@ -147,6 +147,32 @@ async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_lone_client_of_no_use_is_left_when_its_name_points_elsewhere() {
+    for (is_socket, is_behind) in [(false, false), (false, true), (true, false), (true, true)] {
+        let (old, old_server, dir) = served(short_chain(5)).await;
+        let (new, new_server, _) = served(short_chain(5)).await;
+        let url = |server: &Running| if is_socket { server.ws() } else { server.http() };
+        let address = |server: &Running| url(server).origin().ascii_serialization();
+        let name = test_support::http::Name::of(&address(&old_server)).await;
+        let pause = std::time::Duration::from_millis(200);
+        let timing =
+            crate::follower::handle::Timing { leave_after: pause, poll_with_subscription: pause, ..timing() };
+        let urls = vec![name.url.parse().unwrap()];
+        let node = Node::start_with(dir.path(), 1, urls, &Spy::new(), rules(), timing);
+        node.at_head(&old).await;
+        name.point_at(&address(&new_server));
+        if is_behind {
+            old.script().hidden = 3;
+        } else {
+            old.change(|chain| chain.shift(-3600));
+        }
+        new.change(|chain| chain.mine(&[]));
+        let followed = tokio::time::timeout(std::time::Duration::from_secs(30), node.at_head(&new)).await;
+        assert!(followed.is_ok(), "socket: {is_socket}, behind: {is_behind}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_old_head_is_no_healthy_one() {
     let (backend, server, dir) = served(short_chain(5)).await;
     let mut timing = timing();

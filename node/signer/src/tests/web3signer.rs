@@ -384,3 +384,14 @@ fn the_vault_times_the_signer_apart_from_its_own_disk() {
     sign(&vault, vote(19, 20, 1)).unwrap();
     assert_eq!(*noted.0.lock().unwrap(), [(SigningIo::History, false), (SigningIo::Remote, false)]);
 }
+
+#[tokio::test]
+async fn a_failing_web3signer_is_left_when_its_name_points_elsewhere() {
+    use test_support::http::{Name, answering};
+    let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let name = Name::of(&answering(403).await).await;
+    let api = Web3Api::new(&name.url.parse().unwrap(), None, Duration::from_secs(60)).unwrap();
+    api.upcheck().await.unwrap_err();
+    name.point_at(&answering(200).await);
+    api.upcheck().await.unwrap();
+}

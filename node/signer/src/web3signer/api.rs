@@ -1,6 +1,7 @@
 //! The HTTP calls of web3signer: its signing API, and the standard key manager API.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -33,7 +34,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// A web3signer client.
 #[derive(Clone)]
 pub struct Web3Api {
-    http: reqwest::Client,
+    pool: Arc<http::Pool>,
     url: SafeUrl,
     /// Scheme, host and port only: a proxy's path may be a secret.
     name: String,
@@ -66,9 +67,10 @@ impl Web3Api {
     pub fn new(url: &Url, tls: Option<&ClientConfig>, timeout: Duration) -> Result<Self> {
         let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
         let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
-        let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE_TIMEOUT).http1_only();
+        let build =
+            move || http::client_with(Some(tls.clone())).pool_idle_timeout(IDLE_TIMEOUT).http1_only().build();
         let url = SafeUrl::from(url.clone());
-        Ok(Self { http: http.build()?, name: url.to_string(), url, timeout })
+        Ok(Self { pool: Arc::new(http::Pool::new(build)?), name: url.to_string(), url, timeout })
     }
 
     /// The URL for display.
@@ -87,7 +89,7 @@ impl Web3Api {
         Ok((self.keys().await?.len(), self.upcheck().await?))
     }
 
-    pub(super) async fn upcheck(&self) -> Result<Duration> {
+    pub(crate) async fn upcheck(&self) -> Result<Duration> {
         let begun = Instant::now();
         match self.send_with_retry(|| self.request(Method::GET, "upcheck")).await?.0 {
             status if status.is_success() => Ok(begun.elapsed()),
@@ -98,7 +100,7 @@ impl Web3Api {
     }
 
     pub(super) async fn keys(&self) -> Result<BTreeSet<PublicKeyBytes>> {
-        let keys: Vec<Value> = call_key_manager(self.request(Method::GET, KEYSTORES)).await?;
+        let keys: Vec<Value> = call_key_manager(&self.pool, self.request(Method::GET, KEYSTORES)).await?;
         // Entries that are not BLS keys are not ours.
         let key = |entry: &Value| PublicKeyBytes::deserialize(entry.get("validating_pubkey")?).ok();
         Ok(keys.iter().filter_map(key).collect())
@@ -110,12 +112,12 @@ impl Web3Api {
         let public = format!(r#"{{"keystores":[{keystore}],"slashing_protection":{history},"passwords":[""#);
         let body = Bytes::from_owner(Zeroizing::new([&public, password, "\"]}"].concat().into_bytes()));
         let request = self.request(Method::POST, KEYSTORES).header(CONTENT_TYPE, JSON).body(body);
-        require_status(call_key_manager(request).await?, &["imported", "duplicate"])
+        require_status(call_key_manager(&self.pool, request).await?, &["imported", "duplicate"])
     }
 
     pub(super) async fn delete(&self, key: PublicKeyBytes) -> Result<()> {
         let request = self.request(Method::DELETE, KEYSTORES).json(&json!({ "pubkeys": [key] }));
-        require_status(call_key_manager(request).await?, &["deleted", "not_active", "not_found"])
+        require_status(call_key_manager(&self.pool, request).await?, &["deleted", "not_active", "not_found"])
     }
 
     pub(super) async fn sign(&self, key: PublicKeyBytes, body: &Value) -> Result<Reply> {
@@ -143,7 +145,8 @@ impl Web3Api {
     async fn send_with_retry(&self, request: impl Fn() -> RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
         let (begun, mut is_first) = (Instant::now(), true);
         loop {
-            let outcome = send(request().timeout(self.timeout.saturating_sub(begun.elapsed()))).await;
+            let outcome =
+                send(&self.pool, request().timeout(self.timeout.saturating_sub(begun.elapsed()))).await;
             let may_pass = match &outcome {
                 // A 500 is a database conflict, or a root that web3signer never computes: one retry tells
                 // which.
@@ -159,12 +162,12 @@ impl Web3Api {
     }
 
     fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.http.request(method, self.url.expose_with(path))
+        self.pool.client().request(method, self.url.expose_with(path))
     }
 }
 
-async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
-    let response = request.send().await?;
+async fn send(pool: &http::Pool, request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
+    let response = pool.send(request).await?;
     let status = response.status();
     match status.as_u16() {
         429 => return Err(SignerError::Busy),
@@ -178,8 +181,8 @@ async fn send(request: RequestBuilder) -> Result<(StatusCode, Vec<u8>)> {
     }
 }
 
-async fn call_key_manager<T: DeserializeOwned>(request: RequestBuilder) -> Result<Vec<T>> {
-    match send(request.timeout(KEY_MANAGER_TIMEOUT)).await? {
+async fn call_key_manager<T: DeserializeOwned>(pool: &http::Pool, request: RequestBuilder) -> Result<Vec<T>> {
+    match send(pool, request.timeout(KEY_MANAGER_TIMEOUT)).await? {
         (status, answer) if status.is_success() => Ok(parse::<Data<T>>(&answer)?.data),
         (StatusCode::NOT_FOUND | StatusCode::METHOD_NOT_ALLOWED | StatusCode::NOT_IMPLEMENTED, _) => {
             Err(SignerError::Mismatch(
