@@ -1,23 +1,23 @@
 //! Decides which beacon node to trust, with one rule for attestations, blocks, duties and all other reads
 //! (`decisions/0034-answers-of-several-beacon-nodes.md`).
 //!
-//! 1. [`Belief`] chooses one branch and one head, and gives each node its [`Standing`] against that head.
-//! 2. [`question`] grades a response by the block it is based on, whoever sent it.
-//! 3. [`choose`] sends the requests, and waits while a better response may still arrive.
+//! 1. [`compare`] asks the nodes whether they follow one chain, and [`branches`] remembers it.
+//! 2. [`Belief`] chooses one branch and one head, and gives each node its [`Standing`] against that head.
+//! 3. [`question`] grades a response by the block it is based on and by whom it pays, whoever sent it.
+//! 4. [`choose`] sends the requests, and waits while a better response may still arrive.
 //!
-//! The first two are pure, and none uses HTTP. The simulator runs all three.
+//! None of them uses HTTP, so the simulator runs them all.
 
+pub(crate) mod branches;
 pub(crate) mod choose;
+pub(crate) mod compare;
+pub(crate) mod history;
 pub(crate) mod question;
 
+use crate::belief::branches::{Branches, Pair, Tie};
+use crate::belief::history::HeadHistory;
 use crate::http::event::{Head, NodeId};
-use std::collections::VecDeque;
-use std::ops::RangeInclusive;
-use std::sync::Arc;
-use types::{Epoch, Slot};
-
-/// Heads kept per beacon node. A fork is forgotten once the other branch has had this many blocks since.
-const KEPT_HEADS: usize = 64;
+use types::Slot;
 
 types::named_enum! {
     /// How a beacon node's chain compares with the chosen head.
@@ -27,42 +27,10 @@ types::named_enum! {
         InStep => "in_step",
         /// On the chosen branch, but missing blocks.
         Behind => "behind",
-        /// On another branch. None of its responses is used.
+        /// On another branch, or not confirmed to be on the chosen one. None of its responses is used.
         OtherBranch => "other_branch",
         /// Down, syncing or optimistic, or its head is in the future.
         Unknown => "unknown",
-    }
-}
-
-/// The verified heads that one node has announced, the newest last.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct HeadHistory(Arc<VecDeque<Head>>);
-
-impl HeadHistory {
-    pub fn push(&mut self, head: Head) {
-        let heads = Arc::make_mut(&mut self.0);
-        heads.retain(|known| known.block != head.block);
-        if heads.len() >= KEPT_HEADS {
-            heads.pop_front();
-        }
-        heads.push_back(head);
-    }
-
-    pub fn newest(&self) -> Option<&Head> {
-        self.0.back()
-    }
-
-    /// The slot range of our heads since the last one shared with `other`.
-    fn unshared_slots(&self, other: &Self) -> Option<RangeInclusive<Slot>> {
-        let is_unshared = |head: &&Head| other.0.iter().rev().all(|theirs| theirs.block != head.block);
-        let slots: Vec<_> = self.0.iter().rev().take_while(is_unshared).map(|head| head.slot).collect();
-        Some(*slots.iter().min()?..=*slots.iter().max()?)
-    }
-
-    /// Whether each node has advanced without a block of the other. A merely lagging node never does.
-    fn has_forked_from(&self, other: &Self) -> bool {
-        let unshared = self.unshared_slots(other).zip(other.unshared_slots(self));
-        unshared.is_some_and(|(ours, theirs)| ours.start() <= theirs.end() && theirs.start() <= ours.end())
     }
 }
 
@@ -72,8 +40,6 @@ pub(crate) struct Report {
     /// Slot of the last verified head. That block exists, so it counts even while the node is down.
     pub head: Option<Slot>,
     pub history: HeadHistory,
-    /// The last reported justified epoch, and the head slot at that time. A syncing node is not asked.
-    pub justified: Option<(Epoch, Slot)>,
     /// Reachable, synced and not optimistic.
     pub is_serving: bool,
     /// The last call succeeded.
@@ -82,24 +48,14 @@ pub(crate) struct Report {
     pub has_kept_up: bool,
 }
 
-impl Report {
-    fn is_on_another_branch_than(&self, other: &Self, slots_per_epoch: u64) -> bool {
-        self.history.has_forked_from(&other.history) || self.justifies_otherwise(other, slots_per_epoch)
-    }
-
-    /// Whether the justified epochs differ by more than lag explains. This reveals a chain split at startup,
-    /// before any head event.
-    fn justifies_otherwise(&self, other: &Self, slots_per_epoch: u64) -> bool {
-        let (Some(heads), Some(((ours, our_slot), (theirs, their_slot)))) =
-            (self.head.zip(other.head), self.justified.zip(other.justified))
-        else {
-            return false;
-        };
-        let epoch = |slot: Slot| slot.get().checked_div(slots_per_epoch).unwrap_or_default();
-        // One more, since a node may have been asked before its epoch transition.
-        let explained = epoch(our_slot).abs_diff(epoch(their_slot)).saturating_add(1);
-        heads.0.get().abs_diff(heads.1.get()) <= KEPT_HEADS as u64
-            && ours.get().abs_diff(theirs.get()) > explained
+/// Whether two nodes count as being on different branches now.
+fn are_apart(reports: &[Report], branches: &Branches, pair: Pair) -> bool {
+    let is_serving = |node: NodeId| reports.get(node.0).is_some_and(|report| report.is_serving);
+    match branches.tie(pair) {
+        Tie::Together => false,
+        Tie::Unconfirmed => is_serving(pair.spare),
+        Tie::Skips => is_serving(pair.lead),
+        Tie::Split(_) => true,
     }
 }
 
@@ -108,9 +64,11 @@ impl Report {
 pub(crate) struct Belief {
     /// In `beacon.urls` order.
     reports: Vec<Report>,
-    is_other_branch: Vec<bool>,
+    /// For each node that is left out, its tie with a chosen one.
+    left_out: Vec<Option<Tie>>,
     agreement: usize,
     slots_per_epoch: u64,
+    horizon: Slot,
     head: Option<Slot>,
 }
 
@@ -120,28 +78,40 @@ impl Belief {
     /// be undone.
     ///
     /// Heads after `horizon` are ignored, unless all are.
-    pub fn new(mut reports: Vec<Report>, agreement: usize, slots_per_epoch: u64, horizon: Slot) -> Self {
+    pub fn new(
+        mut reports: Vec<Report>,
+        branches: &Branches,
+        agreement: usize,
+        slots_per_epoch: u64,
+        horizon: Slot,
+    ) -> Self {
         if reports.iter().any(|report| report.head.is_some_and(|head| head <= horizon)) {
             for report in reports.iter_mut().filter(|report| report.head > Some(horizon)) {
                 (report.head, report.is_serving) = (None, false);
             }
         }
-        let are_apart = |one: &Report, other: &Report| one.is_on_another_branch_than(other, slots_per_epoch);
-        let voices = |one: &Report| {
-            reports.iter().filter(|other| other.head.is_some() && !are_apart(one, other)).count()
+        let nodes = || (0..reports.len()).map(NodeId);
+        let head_of = |node: NodeId| reports.get(node.0)?.head;
+        let parting = |one: NodeId, other: NodeId| {
+            let pair = Pair { lead: one.min(other), spare: one.max(other) };
+            are_apart(&reports, branches, pair).then(|| branches.tie(pair))
         };
-        let mut by_precedence: Vec<_> = reports.iter().enumerate().collect();
-        by_precedence.sort_by_cached_key(|(_, report)| voices(report) < agreement);
-        let mut chosen: Vec<(usize, &Report)> = Vec::new();
-        for (place, report) in by_precedence {
-            if chosen.iter().all(|(_, other)| !are_apart(report, other)) {
-                chosen.push((place, report));
+        // A first node that has no head since the start still speaks for the branch that was recorded.
+        let voices = |one: NodeId| {
+            let agrees = |other: NodeId| head_of(other).is_some() && parting(one, other).is_none();
+            nodes().filter(|other| *other == one || agrees(*other)).count()
+        };
+        let mut by_precedence: Vec<_> = nodes().collect();
+        by_precedence.sort_by_cached_key(|node| voices(*node) < agreement);
+        let mut chosen = Vec::new();
+        for node in by_precedence {
+            if chosen.iter().all(|other| parting(node, *other).is_none()) {
+                chosen.push(node);
             }
         }
-        let head = chosen.iter().filter_map(|(_, report)| report.head).max();
-        let is_other_branch =
-            (0..reports.len()).map(|place| chosen.iter().all(|(other, _)| *other != place)).collect();
-        Self { reports, is_other_branch, agreement, slots_per_epoch, head }
+        let head = chosen.iter().filter_map(|node| head_of(*node)).max();
+        let left_out = nodes().map(|node| chosen.iter().find_map(|other| parting(node, *other))).collect();
+        Self { reports, left_out, agreement, slots_per_epoch, horizon, head }
     }
 
     /// The slot of the chosen head.
@@ -160,7 +130,16 @@ impl Belief {
     }
 
     pub fn is_other_branch(&self, node: NodeId) -> bool {
-        self.is_other_branch.get(node.0) == Some(&true)
+        self.left_out.get(node.0).is_some_and(Option::is_some)
+    }
+
+    /// Whether a node is left out only because its chain could not be compared.
+    pub fn is_unconfirmed(&self, node: NodeId) -> bool {
+        self.left_out.get(node.0) == Some(&Some(Tie::Unconfirmed))
+    }
+
+    fn is_serving(&self, node: NodeId) -> bool {
+        self.reports.get(node.0).is_some_and(|report| report.is_serving)
     }
 
     /// The newest head that `agreement` nodes of the chosen branch have reached.
@@ -174,7 +153,7 @@ impl Belief {
     /// The event of the chosen head, if a node has sent one.
     fn head_event(&self) -> Option<&Head> {
         let mut events =
-            (0..self.reports.len()).filter_map(|place| self.report(NodeId(place))?.history.newest());
+            (0..self.reports.len()).filter_map(|place| self.report(NodeId(place))?.history.event());
         events.find(|event| Some(event.slot) == self.head)
     }
 

@@ -12,7 +12,7 @@
 //! * Fee recipients are resent to a node that may have lost them (`informed`), and each node's relay has a
 //!   state (`relay`).
 //! * One rule decides which node to trust, for every read (`belief`). Among nodes with the same head, a score
-//!   gives the order (`score`).
+//!   gives the order (`score`). A chain split is confirmed by requests, and kept on disk (`splits`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial rejections are
 //!   reported item by item (`broadcast`), and a batch that is rejected as a whole is retried in parts
 //!   (`parts`).

@@ -16,6 +16,7 @@ pub(crate) mod set;
 pub(crate) mod settings;
 pub(crate) mod sightings;
 pub(crate) mod slashing_stream;
+pub(crate) mod splits;
 pub(crate) mod state;
 pub(crate) mod status;
 pub(crate) mod stream;
@@ -41,6 +42,8 @@ use types::Slot;
 pub(crate) struct Node {
     pub id: NodeId,
     pub name: NodeName,
+    /// A hash of its address, by which a reload recognises it.
+    pub place: u64,
     pub http: Http,
     pub requests: Requests,
     health: Mutex<Health>,
@@ -60,11 +63,12 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub fn new(id: NodeId, name: NodeName, http: Http) -> Self {
+    pub fn new(id: NodeId, name: NodeName, place: u64, http: Http) -> Self {
         let health = Mutex::new(Health::default());
         Self {
             id,
             name,
+            place,
             http,
             requests: Requests::default(),
             health,

@@ -19,9 +19,10 @@ use crate::node::heads::Heads;
 use crate::node::health::Identity;
 use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::requests::RequestKind;
-use crate::node::set::{NodeSet, ReplaceError};
+use crate::node::set::{Members, NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::slashing_stream::{self, Slashings};
+use crate::node::splits::{self, watch_branches};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow, follow_each};
 use crate::node::supervise::{Query, Supervision};
@@ -62,11 +63,13 @@ struct Inner {
     bids: Bids,
     events_dropped: Arc<AtomicU64>,
     forks: AbortHandle,
+    branches: AbortHandle,
 }
 
 impl Drop for Inner {
     fn drop(&mut self) {
         self.forks.abort();
+        self.branches.abort();
     }
 }
 
@@ -79,7 +82,12 @@ impl BeaconNodes {
     pub fn start(settings: &Settings, expected: Expectations) -> Result<Self, SettingsError> {
         let nodes = build_nodes(settings)?;
         let supervision = Supervision::new(settings, expected, nodes.len());
-        let set = watch::Sender::new(NodeSet::start(nodes, settings, &supervision));
+        let set = NodeSet::start(nodes, settings, &supervision);
+        let split = settings.split_file.as_deref().and_then(splits::load);
+        set.resume(split);
+        let set = watch::Sender::new(set);
+        let branches =
+            watch_branches(Arc::clone(&supervision), set.subscribe(), settings.split_file.clone(), split);
         let forks = tokio::spawn(watch_forks(Arc::clone(&supervision), set.subscribe())).abort_handle();
         let events_dropped = Arc::new(AtomicU64::new(0));
         let inner = Inner {
@@ -89,6 +97,7 @@ impl BeaconNodes {
             bids: Bids::default(),
             events_dropped,
             forks,
+            branches: tokio::spawn(branches).abort_handle(),
         };
         Ok(Self { inner: Arc::new(inner) })
     }
@@ -143,7 +152,9 @@ impl BeaconNodes {
 
     /// Switches to new beacon nodes. Pending calls finish on the old ones.
     pub fn replace(&self, set: NodeSet) {
+        set.succeed(&self.members());
         self.inner.set.send_replace(set);
+        self.supervision().heads_changed.notify_one();
         self.tell_again();
     }
 
@@ -254,7 +265,11 @@ impl BeaconNodes {
 
     /// Every configured node, in the order of the configuration.
     pub(crate) fn all(&self) -> Arc<[Arc<Node>]> {
-        Arc::clone(&self.inner.set.borrow().nodes)
+        Arc::clone(&self.inner.set.borrow().members.nodes)
+    }
+
+    pub(crate) fn members(&self) -> Arc<Members> {
+        Arc::clone(&self.inner.set.borrow().members)
     }
 
     pub(crate) fn data_cache(&self) -> &DataCache {
@@ -298,7 +313,7 @@ impl BeaconNodes {
     }
 
     pub(crate) fn agreement(&self) -> usize {
-        self.inner.set.borrow().agreement
+        self.inner.set.borrow().members.agreement
     }
 
     pub(crate) fn supervision(&self) -> &Arc<Supervision> {
@@ -342,7 +357,7 @@ impl BeaconNodes {
     }
 
     fn belief(&self, horizon: Option<Slot>) -> Belief {
-        self.inner.set.borrow().belief(self.supervision(), horizon)
+        self.inner.set.borrow().members.belief(self.supervision(), horizon)
     }
 
     /// Prepares a request to the usable beacon nodes. Heads after `horizon` are ignored.
@@ -357,7 +372,8 @@ impl BeaconNodes {
         if nodes.is_empty() {
             return Err(self.no_usable_node(call));
         }
-        Ok(Panel { call, budget: self.budget(call), nodes, question: question(belief) })
+        let supervision = Arc::clone(self.supervision());
+        Ok(Panel { call, budget: self.budget(call), nodes, question: question(belief), supervision })
     }
 
     /// Returns the first response, trying the best beacon node first, and the next after a failure or delay.

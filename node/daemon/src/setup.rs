@@ -66,7 +66,8 @@ impl Setup {
     #[must_use]
     pub fn beacon(&self) -> beacon::Settings {
         let watches_relays = watches_relays(&self.config);
-        beacon::Settings { watches_relays, ..beacon_settings(&self.config, &self.rules) }
+        let split_file = Some(self.config.data_dir.join("split.json"));
+        beacon::Settings { watches_relays, split_file, ..beacon_settings(&self.config, &self.rules) }
     }
 
     /// The chain that beacon nodes must be on; `genesis` is from an earlier start.

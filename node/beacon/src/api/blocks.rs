@@ -52,7 +52,8 @@ pub struct BlockRequest {
     pub boost: u64,
     /// Builder settings, from Gloas on.
     pub builders: BuilderConfig,
-    /// The expected fee recipient, if known. A block paying another is the last choice.
+    /// The expected fee recipient, if known. A block paying another is taken only if no node brings a better
+    /// one by the last resort.
     pub fee_recipient: Option<Address>,
     /// How long to wait for a better block once one has arrived, from the request.
     pub wait: Duration,
@@ -132,6 +133,13 @@ impl BuiltBlock {
     fn parent(&self) -> Root {
         PayloadFacts::of(&self.proposal).parent
     }
+
+    fn offer(&self, node: &Node, request: &BlockRequest) -> BlockOffer {
+        let is_its = |entry: &&BuilderEntry| self.builder_url.as_ref().is_some_and(|url| *url == entry.url);
+        let entry = request.builders.builders.iter().find(is_its);
+        let terms = entry.map_or((request.boost, 0), |entry| (entry.boost, entry.max_execution_payment));
+        BlockOffer::new(node.name.clone(), (&self.proposal, self.payload.as_ref()), self.said, terms)
+    }
 }
 
 impl BeaconNodes {
@@ -181,9 +189,14 @@ impl BeaconNodes {
         };
         let basis = |node: &Node, built: &BuiltBlock| {
             let parent = built.parent();
-            Basis { root: Some(parent), slot: self.slot_of(parent).or(node.health().head_slot) }
+            let pays_another = built.offer(node, request).has_wrong_fee_recipient(request.fee_recipient);
+            Basis { root: Some(parent), slot: self.slot_of(parent).or(node.health().head_slot), pays_another }
         };
-        let question = |belief| Question::block(belief, request.slot, request.oldest_parent, request.wait);
+        // The local block that is requested at the last resort takes a moment too.
+        let last_resort =
+            request.last_resort.saturating_add(self.budgets().choice).min(self.budget(call).total);
+        let question =
+            |belief| Question::block(belief, request.slot, request.oldest_parent, request.wait, last_resort);
         let panel = self.panel(call, Some(request.slot.saturating_sub(1)), question)?;
         let chosen = panel.choose(ask, basis, |one, other| one.parent() == other.parent()).await?;
         self.best_of(request, chosen).ok_or_else(|| self.no_usable_node(call))
@@ -195,16 +208,7 @@ impl BeaconNodes {
         Chosen { best, worse }: Chosen<BuiltBlock>,
     ) -> Option<ProducedBlock> {
         let offer = |node: &Node, built: &BuiltBlock| {
-            let is_its =
-                |entry: &&BuilderEntry| built.builder_url.as_ref().is_some_and(|url| *url == entry.url);
-            let entry = request.builders.builders.iter().find(is_its);
-            let terms = entry.map_or((request.boost, 0), |entry| (entry.boost, entry.max_execution_payment));
-            let offer = BlockOffer::new(
-                node.name.clone(),
-                (&built.proposal, built.payload.as_ref()),
-                built.said,
-                terms,
-            );
+            let offer = built.offer(node, request);
             if offer.is_builders && built.proposal.is_blinded() {
                 node.note_relay(RelayState::Working);
             }
@@ -213,7 +217,7 @@ impl BeaconNodes {
         let (equals, fee_recipient) = (best.len(), request.fee_recipient);
         let mut all: Vec<_> =
             best.into_iter().chain(worse).map(|(node, built)| (offer(&node, &built), built)).collect();
-        sort_by_worth(all.get_mut(..equals)?, fee_recipient);
+        sort_by_worth(all.get_mut(..equals)?);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         // The caller reports on the chosen block.
         for offer in offers.iter().skip(1).filter(|offer| offer.has_wrong_fee_recipient(fee_recipient)) {

@@ -3,7 +3,7 @@
 use crate::ask::cache::DataAnswer;
 use crate::ask::hold::Hold;
 use crate::ask::panel::Panel;
-use crate::belief::question::{Basis, Question};
+use crate::belief::question::{Basis, Question, SlotTimes};
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, Result};
 use crate::http::event::NodeId;
@@ -11,7 +11,9 @@ use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::optimism::{NamedBlock, Vouches};
-use crate::node::supervise::{Query, Supervision};
+use crate::node::set::Members;
+use crate::node::splits::LiveChains;
+use crate::node::supervise::Query;
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use common::time::unix_micros;
@@ -47,16 +49,17 @@ impl BeaconNodes {
 
     fn fetcher(&self, slot: Slot, index: CommitteeIndex, head_source: Option<NodeId>) -> Result<Fetcher> {
         let call = Call::AttestationData;
-        let is_gloas = self.fork_of(call, slot)?.is_gloas();
-        let asked = DataRequest { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas };
-        // After half of the slot, another attempt could miss the aggregates.
+        let fork = self.fork_of(call, slot)?;
+        let asked = DataRequest { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas: fork.is_gloas() };
         let spec = self.spec(call)?;
-        let is_last_chance = time_into_slot(&spec, slot) >= Duration::from_secs(spec.seconds_per_slot) / 2;
-        let question = |belief| Question::attestation(belief, slot, self.budgets().choice, is_last_chance);
+        let length = Duration::from_secs(spec.seconds_per_slot);
+        let elapsed = time_into_slot(&spec, slot);
+        let times = SlotTimes { length, elapsed, aggregates_due: aggregate_deadline(length, fork) };
+        let members = self.members();
+        let question = |belief| Question::attestation(belief, slot, self.budgets().choice, times);
         let panel = self.panel(call, None, question)?;
-        let (hold, supervision) =
-            (self.hold(slot, &panel.nodes, head_source)?, Arc::clone(self.supervision()));
-        Ok(Fetcher { panel, supervision, asked, agreement: self.agreement(), hold })
+        let hold = self.hold(slot, &panel.nodes, head_source)?;
+        Ok(Fetcher { panel, members, asked, hold })
     }
 
     /// Sets the delay for beacon nodes without the slot's block.
@@ -98,6 +101,11 @@ fn attestation_deadline(slot: Duration, fork: BeaconFork) -> Duration {
     slot / if fork.is_gloas() { 4 } else { 3 }
 }
 
+/// The same for aggregates.
+fn aggregate_deadline(slot: Duration, fork: BeaconFork) -> Duration {
+    attestation_deadline(slot, fork).saturating_mul(2)
+}
+
 /// Request parameters.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct DataRequest {
@@ -117,15 +125,15 @@ impl DataRequest {
 /// A shared fetch of attestation data. It goes on if its first caller is cancelled.
 struct Fetcher {
     panel: Panel,
-    supervision: Arc<Supervision>,
+    members: Arc<Members>,
     asked: DataRequest,
-    agreement: usize,
     hold: Hold,
 }
 
 impl Fetcher {
     async fn fetch(self) -> Result<DataAnswer> {
-        let Self { panel, supervision, asked, agreement, hold } = &self;
+        let Self { panel, members, asked, hold } = &self;
+        let supervision = &*panel.supervision;
         let request = &Query::from(request(*asked));
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, *asked);
@@ -133,19 +141,24 @@ impl Fetcher {
                 |data: &AttestationData| (NamedBlock::Head(data.beacon_block_root), Vouches::by(data));
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
-            hold.ask(supervision, &node, question).await
+            let data = hold.ask(supervision, &node, question).await?;
+            Box::pin(LiveChains { members, supervision, deadline }.confirmed(node.id, data)).await
         };
-        let basis = |node: &Node, data: &AttestationData| Basis {
-            root: Some(data.beacon_block_root),
-            slot: supervision.heads.slot_of(data.beacon_block_root).or(node.health().head_slot),
+        let basis = |node: &Node, data: &AttestationData| {
+            let head = data.beacon_block_root;
+            Basis::new(Some(head), supervision.heads.slot_of(head).or(node.health().head_slot))
         };
         let is_same = |one: &AttestationData, other: &AttestationData| {
             (one.source, one.target) == (other.source, other.target)
         };
         let chosen = panel.choose(ask, basis, is_same).await.map_err(|mut failed| {
             for (node, AttestationData { source, target, .. }, voices) in failed.outvoted.drain(..) {
-                let error =
-                    CallError::Outvoted { source_checkpoint: source, target, voices, needed: *agreement };
+                let error = CallError::Outvoted {
+                    source_checkpoint: source,
+                    target,
+                    voices,
+                    needed: members.agreement,
+                };
                 failed.attempts.push((node, error));
             }
             failed
@@ -200,11 +213,13 @@ mod tests {
     const SSZ: &[u8] = test_support::beacon_node::DATA_SSZ;
 
     #[test]
-    fn the_hold_ends_when_the_fork_has_votes_due() {
+    fn the_deadlines_are_the_forks() {
         let network = test_support::rules::mainnet();
         for fork in [BeaconFork::Fulu, BeaconFork::Gloas] {
             let due = attestation_deadline(Duration::from_millis(network.slot_millis()), fork);
             assert_eq!(due, Duration::from_millis(network.votes_due_millis(fork)));
+            let due = aggregate_deadline(Duration::from_millis(network.slot_millis()), fork);
+            assert_eq!(due, Duration::from_millis(network.aggregates_due_millis(fork)));
         }
     }
 

@@ -224,9 +224,9 @@ impl BeaconNodes {
             (roots == DependentRoots::MayDiffer || one.dependent_root == other.dependent_root)
                 && one.data.iter().collect::<HashSet<_>>() == other.data.iter().collect()
         };
-        let basis = |node: &Node, duties: &DutiesJson<T>| Basis {
-            root: (roots == DependentRoots::MustMatch).then_some(duties.dependent_root),
-            slot: node.health().head_slot,
+        let basis = |node: &Node, duties: &DutiesJson<T>| {
+            let root = (roots == DependentRoots::MustMatch).then_some(duties.dependent_root);
+            Basis::new(root, node.health().head_slot)
         };
         let request = &request.optional_if(epoch > self.epoch_of(call, self.slot_now(call)?)?);
         let ask = |node: Arc<Node>, deadline| async move {

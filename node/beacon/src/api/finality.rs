@@ -138,15 +138,13 @@ impl BeaconNodes {
         // A lagging node may have lost blocks, so never lower its epoch.
         for (node, answer) in behind {
             let (mut health, told) = (node.health(), answer.ok().map(|told| told.current_justified.epoch));
-            if let Some(epoch) = told.filter(|_| told >= health.justified) {
-                health.record_justified(epoch);
-            }
+            health.justified = health.justified.max(told);
         }
         let mut poll = FinalityPoll::default();
         for (node, answer) in in_step {
             match answer {
                 Ok(finality) => {
-                    node.health().record_justified(finality.current_justified.epoch);
+                    node.health().justified = Some(finality.current_justified.epoch);
                     node.health().finality_fails_since = None;
                     poll.answers.push((node.name.clone(), finality));
                 }
@@ -185,10 +183,9 @@ impl BeaconNodes {
 
     /// Whether only the payload of the node's head is unverified, which does not affect the checkpoints.
     fn awaits_payload(&self, node: &Node) -> bool {
-        let head =
-            Some(node.health()).filter(|it| !it.is_optimistic()).and_then(|it| it.history.newest().copied());
+        let head = Some(node.health()).filter(|it| !it.is_optimistic()).and_then(|it| it.history.newest());
         head.is_some_and(|head| {
-            matches!(self.supervision().verdicts.of(head.block), Validity::AwaitsPayload(_))
+            matches!(self.supervision().verdicts.of(head.root), Validity::AwaitsPayload(_))
         })
     }
 

@@ -186,6 +186,7 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::Unverified { .. }
         | CallError::LacksTarget
         | CallError::Busy
+        | CallError::Unconfirmed
         | CallError::AnotherChain => None,
     });
     let (node, first) = lists.next()?;

@@ -5,13 +5,12 @@
 //! cannot wait any longer. An epoch's first block is the target: a node without it is not asked at all,
 //! unless enough nodes lack it to agree among themselves.
 
-use crate::http::call::Call;
 use crate::http::error::CallError;
 use crate::http::event::NodeId;
 use crate::node::Node;
 use crate::node::supervise::Supervision;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use types::Slot;
 
 /// Delays requests to nodes that lack a slot's block.
@@ -48,17 +47,9 @@ impl Hold {
     ) -> Result<T, CallError> {
         let (mut told, mut is_over) = (node.told.subscribe(), self.is_over.subscribe());
         let lacks_block = || node.health().head_slot < Some(self.slot);
-        // Poll too, so that a node without events does not delay every attestation.
-        let reported = async {
-            while lacks_block() {
-                sleep(supervision.budgets.data.patience).await;
-                let deadline = Instant::now() + supervision.budgets.of(Call::Syncing).total;
-                let _failed = supervision.probe(node, deadline).await;
-            }
-        };
         if lacks_block() && Instant::now() < self.until {
             tokio::select! {
-                () = reported, if self.sole.is_none() => {}
+                () = supervision.poll_head(node, self.slot), if self.sole.is_none() => {}
                 _ = told.wait_for(|head| *head >= Some(self.slot)) => {}
                 _ = is_over.wait_for(|is_over| *is_over) => {}
                 () = sleep_until(self.until) => {}

@@ -6,6 +6,7 @@ use crate::http::call::{Budget, Call};
 use crate::http::error::{BeaconError, CallError, NodeName};
 use crate::http::event::NodeId;
 use crate::node::Node;
+use crate::node::supervise::Supervision;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -16,6 +17,7 @@ pub(crate) struct Panel {
     pub budget: Budget,
     pub nodes: Vec<Arc<Node>>,
     pub question: Question,
+    pub supervision: Arc<Supervision>,
 }
 
 /// The accepted responses, by rank. `best` is never empty.
@@ -48,7 +50,7 @@ impl Panel {
     where
         F: Future<Output = Result<T, CallError>>,
     {
-        let basis = |node: &Node, _: &T| Basis { root: None, slot: node.health().head_slot };
+        let basis = |node: &Node, _: &T| Basis::new(None, node.health().head_slot);
         let chosen = self.choose(ask, basis, |_, _| false).await?;
         Ok(chosen.best.into_iter().map(|(_, value)| value).collect())
     }
@@ -72,9 +74,14 @@ impl Panel {
                 answer.await.map(|value| (basis(node, &value), value))
             }
         };
+        let until_head = |id, slot| async move {
+            if let Some(node) = node(id) {
+                self.supervision.until_head(node, slot).await;
+            }
+        };
         let ids = self.nodes.iter().map(|node| node.id).collect();
         let Outcome { accepted, equals, refused, failures, slow } =
-            choose(&self.question, ids, self.budget.patience, ask, is_same).await;
+            choose(&self.question, ids, self.budget.patience, ask, until_head, is_same).await;
         for node in slow.into_iter().filter_map(node).filter(|_| self.call.tells_latency()) {
             node.health().note_slow(began.elapsed());
         }
@@ -90,7 +97,7 @@ impl Panel {
             match answer.grade {
                 Grade::OtherBranch => failed.attempts.push((name, CallError::OtherBranch)),
                 Grade::Behind => failed.attempts.push((name, CallError::Behind)),
-                Grade::Stale(_) | Grade::Doubtful(_) | Grade::Current(_) => {
+                Grade::Stale(_) | Grade::PaysAnother(_) | Grade::Doubtful(_) | Grade::Current(_) => {
                     failed.outvoted.push((name, answer.value, answer.voices));
                 }
             }

@@ -1,4 +1,4 @@
-//! Grades a response by how recent a block each kind of request needs.
+//! Grades a response by how recent a block each kind of request needs, and a block also by whom it pays.
 
 use crate::belief::Belief;
 use crate::http::event::NodeId;
@@ -9,6 +9,21 @@ use types::{Epoch, Root, Slot};
 /// Slots that a beacon node may lag without being ranked lower for a plain read.
 const READ_SLACK: u64 = 4;
 
+/// Attestation data on an older head will do from 1/6 of a slot (2 s of 12 s) before aggregates are due, as
+/// another attempt could miss those.
+const LAST_CHANCE_SLOT_DIVISOR: u32 = 6;
+/// A node with a newer head is awaited until 1/12 of a slot before then, which is left for consensus.
+const LAST_RESORT_SLOT_DIVISOR: u32 = 12;
+
+/// When attestation data are requested, and when they stop counting for aggregates; both from the start of
+/// their slot.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SlotTimes {
+    pub length: Duration,
+    pub elapsed: Duration,
+    pub aggregates_due: Duration,
+}
+
 /// The block a response is based on: an attestation's head, a block's parent, or the dependent root of
 /// duties.
 #[derive(Debug, Clone, Copy)]
@@ -16,6 +31,14 @@ pub(crate) struct Basis {
     pub root: Option<Root>,
     /// The block's slot, or else the node's head slot. `None` counts as the oldest.
     pub slot: Option<Slot>,
+    /// The response is a block that pays another address than the owner's.
+    pub pays_another: bool,
+}
+
+impl Basis {
+    pub const fn new(root: Option<Root>, slot: Option<Slot>) -> Self {
+        Self { root, slot, pays_another: false }
+    }
 }
 
 /// A response's quality; greater is better.
@@ -27,6 +50,8 @@ pub(crate) enum Grade {
     Behind,
     /// Based on an older block. Used only if no node with a newer one is still pending.
     Stale(Option<Slot>),
+    /// A block that would be good, but for its fee recipient. Used only if no node may still bring another.
+    PaysAnother(Option<Slot>),
     /// The node has the chosen head but names another block, as in a reorg.
     Doubtful(Option<Slot>),
     /// Based on the chosen head, or on a newer block.
@@ -65,6 +90,10 @@ pub(crate) struct Question {
     pub(super) must_agree: bool,
     /// How long to wait for more responses after a good one, from the start.
     pub(super) wait: Duration,
+    /// When, from the start, a response that is worth something is no longer held back for a better one.
+    pub(super) last_resort: Option<Duration>,
+    /// The lowest grade that is worth something.
+    least: Grade,
 }
 
 impl Question {
@@ -82,6 +111,8 @@ impl Question {
             opening: Opening::Best,
             must_agree: false,
             wait: Duration::ZERO,
+            last_resort: None,
+            least: Grade::Doubtful(None),
         }
     }
 
@@ -93,13 +124,19 @@ impl Question {
 
     /// A request for the attestation data of `slot`. An older head is the last resort; one before the target
     /// is useless, as we would then reject the others' correct target.
-    pub fn attestation(belief: Belief, slot: Slot, wait: Duration, is_last_chance: bool) -> Self {
+    pub fn attestation(belief: Belief, slot: Slot, wait: Duration, times: SlotTimes) -> Self {
         let into_epoch = slot.get().checked_rem(belief.slots_per_epoch).unwrap_or_default();
+        let floor = belief.agreed_head().min(Some(slot.saturating_sub(into_epoch)));
+        // Once the aggregates are made there is nothing left to hurry for.
+        let left = times.aggregates_due.checked_sub(times.elapsed);
+        let last_resort = left.map(|left| left.saturating_sub(times.length / LAST_RESORT_SLOT_DIVISOR));
         Self {
             limit: slot,
             expected: belief.head_event().filter(|head| head.slot <= slot).map(|head| head.block),
-            floor: belief.agreed_head().min(Some(slot.saturating_sub(into_epoch))),
-            takes_stale: is_last_chance,
+            floor,
+            takes_stale: left <= Some(times.length / LAST_CHANCE_SLOT_DIVISOR),
+            last_resort: last_resort.map(|after| after.max(wait)),
+            least: Grade::Stale(floor),
             best_possible: Some(slot),
             opening: Opening::All,
             must_agree: true,
@@ -109,13 +146,22 @@ impl Question {
     }
 
     /// A request for the block of `slot`. One on a parent before `oldest_parent` would be orphaned. A zero
-    /// `wait` also means that there is no time left to retry.
-    pub fn block(belief: Belief, slot: Slot, oldest_parent: Option<Slot>, wait: Duration) -> Self {
+    /// `wait` also means that there is no time left to retry. One that pays another address is held back
+    /// until `last_resort`.
+    pub fn block(
+        belief: Belief,
+        slot: Slot,
+        oldest_parent: Option<Slot>,
+        wait: Duration,
+        last_resort: Duration,
+    ) -> Self {
         Self {
             limit: slot.saturating_sub(1),
             expected: belief.head_event().filter(|head| head.slot < slot).map(|head| head.block),
             floor: oldest_parent,
             takes_stale: wait.is_zero(),
+            last_resort: Some(last_resort),
+            least: Grade::PaysAnother(None),
             needs_pools: true,
             opening: Opening::InStep,
             wait,
@@ -151,6 +197,18 @@ impl Question {
     }
 
     pub(super) fn grade(&self, node: NodeId, basis: Basis) -> Grade {
+        match self.grade_by_block(node, basis) {
+            Grade::Doubtful(slot) | Grade::Current(slot) if basis.pays_another => Grade::PaysAnother(slot),
+            grade @ (Grade::OtherBranch
+            | Grade::Behind
+            | Grade::Stale(_)
+            | Grade::PaysAnother(_)
+            | Grade::Doubtful(_)
+            | Grade::Current(_)) => grade,
+        }
+    }
+
+    fn grade_by_block(&self, node: NodeId, basis: Basis) -> Grade {
         if self.takes_any {
             return Grade::Current(None);
         }
@@ -175,6 +233,22 @@ impl Question {
     /// Whether no other response can beat one of this grade.
     pub(super) fn is_settled_by(&self, grade: Grade) -> bool {
         self.best_possible.is_some() && grade >= Grade::Current(self.best_possible)
+    }
+
+    /// From the last resort on, a lagging node's response is accepted.
+    pub(super) const fn take_stale(&mut self) {
+        self.takes_stale = true;
+    }
+
+    /// Whether a response of this grade ends the wait at the last resort.
+    pub(super) fn settles_for(&self, grade: Grade) -> bool {
+        grade >= self.least
+    }
+
+    /// The slot of the block that a working node has to get before its response can be good.
+    pub(super) fn lacked_by(&self, node: NodeId) -> Option<Slot> {
+        let reach = self.reach(node).filter(|_| self.opening != Opening::Best && !self.takes_any)?;
+        self.needed().filter(|needed| reach < *needed)
     }
 
     /// The newest slot a node's response should reflect.

@@ -1,14 +1,17 @@
+use super::branches::Finding;
 use super::choose::choose;
-use super::question::{Basis, Grade, Question};
+use super::history::Block;
+use super::question::{Basis, Grade, Question, SlotTimes};
 use super::*;
 use std::cell::RefCell;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
-use types::Root;
+use types::{Epoch, Root};
 
 use Standing::{Behind, InStep, OtherBranch, Unknown};
 
 const NOW: Slot = Slot(1_000);
+const LAST_RESORT: Duration = Duration::from_millis(3_400);
 
 /// The block of a slot has the same root at every node. Branches have their blocks in different slots.
 fn root(slot: u64) -> Root {
@@ -19,7 +22,7 @@ fn root(slot: u64) -> Root {
 fn node(slots: impl IntoIterator<Item = u64>) -> Report {
     let mut history = HeadHistory::default();
     for slot in slots {
-        history.push(Head {
+        history.push_event(Head {
             slot: Slot(slot),
             block: root(slot),
             epoch_transition: false,
@@ -29,7 +32,7 @@ fn node(slots: impl IntoIterator<Item = u64>) -> Report {
         });
     }
     let head = history.newest().map(|head| head.slot);
-    Report { head, history, justified: None, is_serving: true, is_reliable: true, has_kept_up: true }
+    Report { head, history, is_serving: true, is_reliable: true, has_kept_up: true }
 }
 
 fn down(report: Report) -> Report {
@@ -37,68 +40,78 @@ fn down(report: Report) -> Report {
 }
 
 fn belief<const N: usize>(reports: [Report; N]) -> Belief {
-    Belief::new(reports.into(), 1, 32, NOW)
+    Belief::new(reports.into(), &Branches::default(), 1, 32, NOW)
 }
 
-fn standings<const N: usize>(agreement: usize, reports: [Report; N]) -> [Standing; N] {
-    let belief = Belief::new(reports.into(), agreement, 32, NOW);
+/// With a split between the nodes at each of these pairs of places.
+fn standings<const N: usize>(agreement: usize, reports: [Report; N], splits: &[[usize; 2]]) -> [Standing; N] {
+    let mut branches = Branches::default();
+    for [lead, spare] in splits.iter().map(|pair| pair.map(NodeId)) {
+        branches.record(Pair { lead, spare }, Default::default(), Finding::Split(Block::default()));
+    }
+    let belief = Belief::new(reports.into(), &branches, agreement, 32, NOW);
     std::array::from_fn(|place| belief.standing(NodeId(place), NOW))
 }
 
 #[test]
-fn lag_stalls_missed_events_and_an_orphan_are_no_split() {
-    let sound = || node((700..=900).filter(|slot| *slot != 890));
-    for slower in [node(700..=889), node(700..=710), node([880, 885, 895]), node(880..=890)] {
-        assert_eq!(standings(1, [slower.clone(), sound()]), [Behind, InStep]);
-        assert_eq!(standings(1, [sound(), slower]), [InStep, Behind]);
-    }
-    assert_eq!(standings(1, [node(880..=900), sound()]), [InStep, InStep]);
-    assert_eq!(standings(1, [down(node(1..=9)), node(1..=8), node([5_000])]), [Unknown, Behind, Unknown]);
+fn on_one_chain_the_newest_head_counts_even_if_its_node_is_down() {
+    assert_eq!(standings(1, [node(880..=889), node(880..=900)], &[]), [Behind, InStep]);
+    assert_eq!(
+        standings(1, [down(node(1..=9)), node(1..=8), node([5_000])], &[]),
+        [Unknown, Behind, Unknown]
+    );
 }
 
 #[test]
 fn in_a_split_the_first_node_decides_unless_too_few_agree_with_it() {
-    let (thin, thick) = (|| node([1, 2, 5]), || node([1, 2, 3, 4, 6, 7]));
-    assert_eq!(standings(1, [thin(), thick(), thick()]), [InStep, OtherBranch, OtherBranch]);
-    assert_eq!(standings(1, [thick(), thin()]), [InStep, OtherBranch]);
-    assert_eq!(standings(2, [thin(), thick(), thick()]), [OtherBranch, InStep, InStep]);
-    assert_eq!(standings(1, [node([1]), thin(), thick()]), [Behind, InStep, OtherBranch]);
+    let thin = || node([1, 2, 5]);
+    let thick = || node([1, 2, 3, 4, 6, 7]);
+    let alone = [[0, 1], [0, 2]];
+    assert_eq!(standings(1, [thin(), thick(), thick()], &alone), [InStep, OtherBranch, OtherBranch]);
+    assert_eq!(
+        standings(1, [Report::default(), thick(), thick()], &alone),
+        [Unknown, OtherBranch, OtherBranch]
+    );
+    assert_eq!(standings(2, [thin(), thick(), thick()], &alone), [OtherBranch, InStep, InStep]);
+    assert_eq!(standings(1, [node([1]), thin(), thick()], &[[1, 2]]), [Behind, InStep, OtherBranch]);
 }
 
 #[test]
-fn a_branch_outlasts_an_outage_of_its_node_but_not_for_ever() {
-    let (first, spare) = (|| down(node([1, 2, 5])), |head| node((1..=head).filter(|slot| *slot != 5)));
-    assert_eq!(standings(1, [first(), spare(60)]), [Unknown, OtherBranch]);
-    assert_eq!(standings(1, [first(), spare(70)]), [Unknown, InStep]);
+fn events_prove_only_the_next_block_and_only_if_it_has_the_same_source() {
+    let block = |slot| Block { slot: Slot(slot), root: root(slot) };
+    assert!(node([40, 41]).history.continues(block(40)));
+    assert!(!node([62, 65]).history.continues(block(62)), "its epoch rests on a block that was not told");
+    assert!(!node([40, 41, 42]).history.continues(block(40)));
+    assert!(!node([41, 40]).history.continues(block(41)));
 }
 
-#[test]
-fn justified_epochs_show_a_split_before_any_event_and_a_stall_does_not() {
-    let at = |head, epoch| Report {
-        head: Some(Slot(head)),
-        justified: Some((Epoch(epoch), Slot(head))),
-        ..node([])
-    };
-    assert_eq!(standings(1, [at(900, 25), at(905, 27)]), [InStep, OtherBranch]);
-    assert_eq!(standings(1, [at(900, 26), at(905, 27)]), [Behind, InStep]);
-    assert_eq!(standings(1, [at(850, 25), at(905, 27)]), [Behind, InStep]);
-    assert_eq!(standings(1, [at(700, 2), at(905, 27)]), [Behind, InStep]);
+/// So many milliseconds into a slot of 12 s before Gloas.
+fn at(millis: u64) -> SlotTimes {
+    let length = Duration::from_secs(12);
+    SlotTimes { length, elapsed: Duration::from_millis(millis), aggregates_due: length * 2 / 3 }
 }
 
 fn on(slot: u64) -> Basis {
-    Basis { root: Some(root(slot)), slot: Some(Slot(slot)) }
+    Basis::new(Some(root(slot)), Some(Slot(slot)))
 }
 
 #[test]
 fn an_older_block_is_the_last_resort_and_only_if_it_is_worth_something() {
     let both = || belief([node(90..=99), node(90..=98)]);
-    let vote = |is_last_chance| Question::attestation(both(), Slot(100), Duration::ZERO, is_last_chance);
+    let vote = |is_last_chance| {
+        Question::attestation(
+            both(),
+            Slot(100),
+            Duration::ZERO,
+            at(if is_last_chance { 6_000 } else { 5_999 }),
+        )
+    };
     assert_eq!(vote(false).grade(NodeId(1), on(99)), Grade::Current(Some(Slot(99))), "it has caught up");
     assert_eq!(vote(false).grade(NodeId(1), on(98)), Grade::Behind);
     assert_eq!(vote(true).grade(NodeId(1), on(98)), Grade::Stale(Some(Slot(98))));
     assert_eq!(vote(true).grade(NodeId(1), on(95)), Grade::Behind, "it lacks the target");
     assert_eq!(vote(true).grade(NodeId(1), Basis { slot: None, ..on(1) }), Grade::Behind);
-    let block = |oldest| Question::block(both(), Slot(100), Some(Slot(oldest)), Duration::ZERO);
+    let block = |oldest| Question::block(both(), Slot(100), Some(Slot(oldest)), Duration::ZERO, LAST_RESORT);
     assert_eq!(block(99).grade(NodeId(1), on(98)), Grade::Behind);
     assert_eq!(block(98).grade(NodeId(1), on(98)), Grade::Stale(Some(Slot(98))));
     assert_eq!(block(98).grade(NodeId(0), on(98)), Grade::Doubtful(Some(Slot(98))), "it reorgs a late block");
@@ -109,7 +122,7 @@ fn an_older_block_is_the_last_resort_and_only_if_it_is_worth_something() {
 fn duties_are_judged_by_their_dependent_root() {
     for (fixed_in, right) in [(3, 96), (2, 64)] {
         let duties = Question::duties(belief([node(90..=99), node([95])]), Epoch(fixed_in), Duration::ZERO);
-        let of = |dependent, head| Basis { root: Some(root(dependent)), slot: Some(Slot(head)) };
+        let of = |dependent, head| Basis::new(Some(root(dependent)), Some(Slot(head)));
         assert!(duties.is_settled_by(duties.grade(NodeId(1), of(right, 95))));
         assert!(matches!(duties.grade(NodeId(0), of(7, 99)), Grade::Doubtful(_)));
     }
@@ -120,6 +133,10 @@ fn duties_are_judged_by_their_dependent_root() {
 /// After so many milliseconds, a node answers on the block of a slot, or fails.
 type Does = (u64, Option<u64>);
 const SILENT: Does = (4_000, None);
+
+fn never(_: NodeId, _: Slot) -> impl Future<Output = ()> {
+    std::future::pending()
+}
 
 /// Whose answers count, who was asked when, and how long it took: in virtual milliseconds, with a delay of
 /// 1,000.
@@ -134,7 +151,7 @@ async fn run(question: Question, nodes: &[Does]) -> (Vec<usize>, Vec<(usize, u12
         }
     };
     let ids = (0..nodes.len()).map(NodeId).collect();
-    let outcome = choose(&question, ids, Duration::from_secs(1), ask, |one, other| one == other).await;
+    let outcome = choose(&question, ids, Duration::from_secs(1), ask, never, |one, other| one == other).await;
     let accepted = outcome.accepted.iter().map(|answer| answer.node.0).collect();
     (accepted, asked.into_inner(), start.elapsed().as_millis())
 }
@@ -162,7 +179,8 @@ async fn a_stalled_node_is_asked_last_and_used_only_when_the_other_has_failed() 
 async fn blocks_of_equals_are_collected_until_the_wait_ends() {
     let blocks = async |first: Report, nodes: [Does; 2]| {
         let all = belief([first, node([99]), node([98])]);
-        let question = Question::block(all, Slot(100), Some(Slot(99)), Duration::from_millis(1_250));
+        let question =
+            Question::block(all, Slot(100), Some(Slot(99)), Duration::from_millis(1_250), LAST_RESORT);
         let (accepted, asked, took) = run(question, &[nodes[0], nodes[1], (1, Some(98))]).await;
         (accepted, asked.len(), took)
     };
@@ -178,9 +196,9 @@ async fn blocks_of_equals_are_collected_until_the_wait_ends() {
 #[tokio::test(start_paused = true)]
 async fn an_attestation_waits_for_the_head_of_the_slot_and_for_enough_voices() {
     let vote = async |agreement, nodes: [Does; 2]| {
-        let both = Belief::new(vec![node([99]), node([99])], agreement, 32, NOW);
+        let both = Belief::new(vec![node([99]), node([99])], &Branches::default(), agreement, 32, NOW);
         let (accepted, _, took) =
-            run(Question::attestation(both, Slot(100), Duration::from_millis(500), true), &nodes).await;
+            run(Question::attestation(both, Slot(100), Duration::from_millis(500), at(9_000)), &nodes).await;
         (accepted, took)
     };
     assert_eq!(vote(1, [SILENT, (10, Some(100))]).await, (vec![1], 10));
@@ -190,11 +208,30 @@ async fn an_attestation_waits_for_the_head_of_the_slot_and_for_enough_voices() {
     assert_eq!(vote(2, [SILENT, (10, Some(100))]).await, (vec![], 4_000));
 }
 
-#[test]
-fn the_old_justified_epoch_of_a_node_that_syncs_shows_no_split() {
-    let first = Report { justified: Some((Epoch(25), Slot(840))), is_serving: false, ..node(980..=990) };
-    let spare = Report { justified: Some((Epoch(30), Slot(1_000))), ..node(940..=1_000) };
-    assert_eq!(standings(1, [first, spare]), [Unknown, InStep]);
+#[tokio::test(start_paused = true)]
+async fn an_older_head_is_taken_a_second_before_the_forks_aggregates() {
+    for (aggregates_due, waited) in [(8_000, 3_500), (6_000, 1_500)] {
+        let times = SlotTimes { aggregates_due: Duration::from_millis(aggregates_due), ..at(3_500) };
+        let both = belief([node([99]), node([99, 100])]);
+        let question = Question::attestation(both, Slot(100), Duration::from_millis(500), times);
+        let (accepted, _, took) = run(question, &[(10, Some(99)), SILENT]).await;
+        assert_eq!((accepted, took), (vec![0], waited));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_gets_the_parent_is_asked_for_a_block_at_once_while_the_other_is_silent() {
+    let question =
+        Question::block(belief([node([98]), node([99])]), Slot(100), None, Duration::ZERO, LAST_RESORT);
+    let start = Instant::now();
+    let ask = |NodeId(place)| async move {
+        sleep(Duration::from_millis(if place == 0 { 100 } else { 4_000 })).await;
+        Ok::<_, ()>((on(99), place))
+    };
+    let catch_up = |_, _| sleep(Duration::from_millis(300));
+    let nodes = vec![NodeId(0), NodeId(1)];
+    let outcome = choose(&question, nodes, Duration::from_secs(2), ask, catch_up, |_, _| false).await;
+    assert_eq!((outcome.accepted[0].value, start.elapsed().as_millis()), (0, 400));
 }
 
 #[tokio::test(start_paused = true)]
@@ -206,7 +243,7 @@ async fn a_hiccup_of_the_current_node_does_not_wait_for_the_block_of_a_stalled_o
 
 async fn hiccup(current: Report) {
     let both = belief([current, node([70])]);
-    let question = Question::block(both, Slot(100), Some(Slot(99)), Duration::from_secs(1));
+    let question = Question::block(both, Slot(100), Some(Slot(99)), Duration::from_secs(1), LAST_RESORT);
     let (start, answers) = (Instant::now(), RefCell::new(vec![(300, Some(99)), (10, None)]));
     let ask = |NodeId(place)| {
         let (after, slot) = if place == 0 { answers.borrow_mut().pop().unwrap() } else { (2_000, Some(70)) };
@@ -216,6 +253,6 @@ async fn hiccup(current: Report) {
         }
     };
     let outcome =
-        choose(&question, vec![NodeId(0), NodeId(1)], Duration::from_secs(1), ask, |_, _| false).await;
+        choose(&question, vec![NodeId(0), NodeId(1)], Duration::from_secs(1), ask, never, |_, _| false).await;
     assert_eq!((outcome.accepted[0].value, start.elapsed().as_millis()), (99, 410));
 }

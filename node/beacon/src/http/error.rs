@@ -227,6 +227,9 @@ pub enum CallError {
     /// The node follows another branch than the chosen one.
     #[error("is on another branch than the node before it in beacon.urls")]
     OtherBranch,
+    /// The node gave new checkpoints, and its chain could not be compared with an earlier node's.
+    #[error("is not confirmed to be on the branch of the node before it in beacon.urls")]
+    Unconfirmed,
     /// The node was not asked, as it lacks the epoch's target block.
     #[error("has not imported the first block of the epoch yet")]
     LacksTarget,
@@ -251,7 +254,7 @@ impl CallError {
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
             Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
-            Self::LacksTarget | Self::Behind | Self::OtherBranch => false,
+            Self::LacksTarget | Self::Behind | Self::OtherBranch | Self::Unconfirmed => false,
             Self::ToldLater { .. } | Self::FirstUntold | Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
@@ -365,6 +368,7 @@ impl CallError {
             | Self::LacksTarget
             | Self::Behind
             | Self::OtherBranch
+            | Self::Unconfirmed
             | Self::Busy
             | Self::AnotherChain => false,
         }

@@ -325,8 +325,8 @@ pub(crate) fn notices(supervision: &Supervision, set: &NodeSet) -> Vec<ForkNotic
         let forks = health.forks.clone().filter(|_| health.is_usable())?;
         Some(NodeForks { name: node.name.clone(), forks, head: health.head_slot, is_lost: health.is_lost() })
     };
-    let said: Vec<_> = set.nodes.iter().filter_map(told).collect();
-    compare(&settled.spec, &settled.forks, &said, set.agreement)
+    let said: Vec<_> = set.members.nodes.iter().filter_map(told).collect();
+    compare(&settled.spec, &settled.forks, &said, set.members.agreement)
 }
 
 /// Background task that logs changes in the forks that cannot be followed.

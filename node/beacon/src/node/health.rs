@@ -1,6 +1,7 @@
 //! The health state of one beacon node; `score` ranks nodes by it.
 
-use crate::belief::{HeadHistory, Report};
+use crate::belief::Report;
+use crate::belief::history::HeadHistory;
 use crate::http::call::Call;
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
@@ -78,7 +79,7 @@ pub struct Health {
     pub sync: Option<SyncState>,
     /// The newest head seen, by probe or event.
     pub head_slot: Option<Slot>,
-    /// The verified heads from the node's events.
+    /// The node's verified heads.
     pub(crate) history: HeadHistory,
     /// Whether the node was on another branch at the last check, so that only changes are logged.
     pub was_on_other_branch: bool,
@@ -96,8 +97,6 @@ pub struct Health {
     pub(crate) lookup: Lookup,
     /// The last reported justified epoch. It is kept while the node is down, behind or optimistic.
     pub justified: Option<Epoch>,
-    /// The head slot when that was reported.
-    pub justified_at: Option<Slot>,
     /// Since when finality requests have failed.
     pub finality_fails_since: Option<Instant>,
     /// Calls rejected while the node is syncing or optimistic, by name: when each may be retried, and the
@@ -157,23 +156,15 @@ impl Health {
         self.head_slot.filter(|_| self.sync.is_some_and(|sync| sync.is_synced()) && !self.is_optimistic())
     }
 
-    /// Summarises the node's chain. The justified epoch is omitted once refreshing it has failed for
-    /// `keep_up`.
+    /// Summarises the node's chain.
     pub(crate) fn report(&self, now: Instant, keep_up: Duration) -> Report {
-        let is_renewed = self.finality_fails_since.is_none_or(|since| now.duration_since(since) < keep_up);
         Report {
             head: self.verified_head().or_else(|| Some(self.history.newest()?.slot)),
             history: self.history.clone(),
-            justified: self.justified.zip(self.justified_at).filter(|_| is_renewed),
             is_serving: self.verified_head().is_some(),
             is_reliable: self.is_reliable(),
             has_kept_up: self.has_kept_up(now, keep_up),
         }
-    }
-
-    /// Records a newly reported justified epoch.
-    pub(crate) fn record_justified(&mut self, epoch: Epoch) {
-        (self.justified, self.justified_at) = (Some(epoch), self.head_slot);
     }
 
     /// The cached error, if `call` is paused.

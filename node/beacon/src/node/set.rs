@@ -1,5 +1,7 @@
 //! The configured beacon nodes, with the tasks that supervise them.
 
+use crate::belief::branches::Branches;
+use crate::belief::history::Block;
 use crate::belief::{Belief, Report};
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
@@ -9,9 +11,10 @@ use crate::node::informed::keep_recipients_current;
 use crate::node::optimism::recheck_optimistic;
 use crate::node::relay::watch_relay;
 use crate::node::settings::{Settings, build_nodes};
-use crate::node::status::OTHER_BRANCH;
+use crate::node::status::why_left_out;
 use crate::node::supervise::{Supervision, supervise};
 use crate::node::timekeeper::watch_clock;
+use common::sync::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -37,10 +40,17 @@ pub enum ReplaceError {
 /// Supervised beacon nodes. Their supervision ends when this is dropped.
 #[derive(Debug)]
 pub struct NodeSet {
-    pub(crate) nodes: Arc<[Arc<Node>]>,
-    /// Nodes that must agree on checkpoints.
-    pub(crate) agreement: usize,
+    pub(crate) members: Arc<Members>,
     _tasks: JoinSet<()>,
+}
+
+/// The nodes of one configuration, and how their chains compare.
+#[derive(Debug)]
+pub(crate) struct Members {
+    pub nodes: Arc<[Arc<Node>]>,
+    /// Nodes that must agree on checkpoints.
+    pub agreement: usize,
+    pub branches: Mutex<Branches>,
 }
 
 impl NodeSet {
@@ -55,7 +65,27 @@ impl NodeSet {
             }
             tasks.spawn(watch_clock(supervision.budgets.clone(), Arc::clone(node)));
         }
-        Self { nodes: nodes.into(), agreement: settings.agreement, _tasks: tasks }
+        let members =
+            Members { nodes: nodes.into(), agreement: settings.agreement, branches: Mutex::default() };
+        Self { members: Arc::new(members), _tasks: tasks }
+    }
+
+    /// Goes on with a split that was confirmed before this set began.
+    pub(crate) fn resume(&self, split: Option<Block>) {
+        *self.members.branches.lock() = Branches::new(self.members.nodes.len(), split);
+    }
+
+    /// Takes over a split from the set that this one replaces, and the heads of the nodes that stay: the
+    /// first may be down, and a new spare is still held to its blocks.
+    pub(crate) fn succeed(&self, former: &Members) {
+        let split = former.branches.lock().split();
+        self.resume(split);
+        for node in self.members.nodes.iter() {
+            if let Some(same) = former.nodes.iter().find(|other| other.place == node.place) {
+                let history = same.health().history.clone();
+                node.health().history = history;
+            }
+        }
     }
 
     /// Starts a set and waits until all its nodes are ready. After `max_wait`, `beacon.agreement` nodes are
@@ -71,46 +101,55 @@ impl NodeSet {
             sleep(POLL).await;
         }
         let problems = set.problems(supervision)?;
-        if set.nodes.len().saturating_sub(problems.len()) < set.agreement {
+        if set.members.nodes.len().saturating_sub(problems.len()) < set.members.agreement {
             return Err(ReplaceError::NotReady(problems.join("; ")));
         }
         Ok(set)
     }
 
-    /// Computes the chosen head and each node's standing. Heads after `horizon`, or in the future, are
-    /// ignored.
-    pub(crate) fn belief(&self, supervision: &Supervision, horizon: Option<Slot>) -> Belief {
-        let (spec, now) = (supervision.agreement.spec(), std::time::Instant::now());
-        let report = |node: &Arc<Node>| {
-            let may_ask = supervision.may_ask(node);
-            if may_ask { node.health().report(now, supervision.budgets.keep_up) } else { Report::default() }
-        };
-        let horizon = horizon.or_else(|| Some(slot_now(spec.as_ref()?).next())).unwrap_or_default();
-        let slots_per_epoch = spec.map_or(1, |spec| spec.preset.slots_per_epoch());
-        let reports = self.nodes.iter().map(report).collect();
-        let belief = Belief::new(reports, self.agreement, slots_per_epoch, horizon);
-        for node in self.nodes.iter() {
-            let is_apart = belief.is_other_branch(node.id);
-            let was_apart = std::mem::replace(&mut node.health().was_on_other_branch, is_apart);
-            match (was_apart, is_apart) {
-                (false, true) => tracing::warn!(node = %node.name, "{OTHER_BRANCH}"),
-                (true, false) => {
-                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again");
-                }
-                (true, true) | (false, false) => {}
-            }
-        }
-        belief
-    }
-
     fn problems(&self, supervision: &Supervision) -> Result<Vec<String>, ChainError> {
         let mut problems = Vec::new();
-        for node in self.nodes.iter() {
+        for node in self.members.nodes.iter() {
             if let Identity::Refused(error) = &node.health().identity {
                 return Err(error.clone());
             }
             problems.extend(supervision.why_not_ready(node).map(|why| format!("{}: {why}", node.name)));
         }
         Ok(problems)
+    }
+}
+
+impl Members {
+    /// Computes the chosen head and each node's standing. Heads after `horizon`, or in the future, are
+    /// ignored.
+    pub fn belief(&self, supervision: &Supervision, horizon: Option<Slot>) -> Belief {
+        let spec = supervision.agreement.spec();
+        let horizon = horizon.or_else(|| Some(slot_now(spec.as_ref()?).next())).unwrap_or_default();
+        let slots_per_epoch = spec.map_or(1, |spec| spec.preset.slots_per_epoch());
+        let reports = self.nodes.iter().map(|node| report(supervision, node)).collect();
+        let belief = Belief::new(reports, &self.branches.lock(), self.agreement, slots_per_epoch, horizon);
+        for node in self.nodes.iter() {
+            let why = why_left_out(&belief, node.id);
+            let was_apart = std::mem::replace(&mut node.health().was_on_other_branch, why.is_some());
+            match (was_apart, why) {
+                (false, Some(why)) => tracing::warn!(node = %node.name, "{why}"),
+                (true, None) => {
+                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again")
+                }
+                (true, Some(_)) | (false, None) => {}
+            }
+        }
+        belief
+    }
+}
+
+/// A node that is not on our chain has no say. One that was not reached since a reload has its former heads.
+fn report(supervision: &Supervision, node: &Node) -> Report {
+    let may_ask = supervision.may_ask(node);
+    let health = node.health();
+    if may_ask || health.identity == Identity::Unverified {
+        health.report(std::time::Instant::now(), supervision.budgets.keep_up)
+    } else {
+        Report::default()
     }
 }

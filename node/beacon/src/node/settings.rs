@@ -7,6 +7,8 @@ use crate::http::error::{NodeName, SettingsError};
 use crate::http::event::NodeId;
 use crate::node::Node;
 use std::collections::HashSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use url::Url;
@@ -28,6 +30,8 @@ pub struct Settings {
     /// Whether to check periodically that each beacon node's relay responds. Needed only for builders'
     /// blocks.
     pub watches_relays: bool,
+    /// Where a chain split is recorded while it lasts, so that it survives a restart.
+    pub split_file: Option<PathBuf>,
 }
 
 impl Settings {
@@ -40,6 +44,7 @@ impl Settings {
             agreement: 1,
             spare_connections: 3,
             watches_relays: false,
+            split_file: None,
         }
     }
 }
@@ -71,7 +76,8 @@ pub(crate) fn build_nodes(settings: &Settings) -> Result<Vec<Arc<Node>>, Setting
     }
     let build = |(position, url): (usize, &Url)| {
         let http = Http::new(url, settings.budgets.connect, settings.budgets.idle)?;
-        Ok(Arc::new(Node::new(NodeId(position), NodeName::of(url), http)))
+        let place = BuildHasherDefault::<DefaultHasher>::new().hash_one(Address::place(url));
+        Ok(Arc::new(Node::new(NodeId(position), NodeName::of(url), place, http)))
     };
     urls.iter().enumerate().map(build).collect()
 }

@@ -3,6 +3,7 @@
 use crate::belief::{Belief, Standing};
 use crate::http::clock_offset::ClockOffset;
 use crate::http::error::NodeName;
+use crate::http::event::NodeId;
 use crate::node::Node;
 use crate::node::chain::slot_now;
 use crate::node::informed::WRONG_RECIPIENT;
@@ -16,8 +17,17 @@ use std::time::Instant;
 use types::Slot;
 
 /// Advice for a beacon node on another branch.
-pub(crate) const OTHER_BRANCH: &str = "beacon nodes are on different branches: this one is not used. Find out which branch is valid, \
+const OTHER_BRANCH: &str = "beacon nodes are on different branches: this one is not used. Find out which branch is valid, \
  and list a node of that branch first in beacon.urls";
+
+/// Advice for a beacon node whose chain could not be compared.
+const UNCONFIRMED: &str = "branch not confirmed: this beacon node is not used until its chain can be compared with that of the one \
+ before it in beacon.urls. Both must serve /eth/v1/beacon/headers. If that one is gone for good, remove it";
+
+/// Why none of a node's responses is used, with advice.
+pub(crate) fn why_left_out(belief: &Belief, node: NodeId) -> Option<&'static str> {
+    belief.is_other_branch(node).then(|| if belief.is_unconfirmed(node) { UNCONFIRMED } else { OTHER_BRANCH })
+}
 
 /// The status of all beacon nodes, in the order in which they would be asked; unusable ones last.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,6 +60,8 @@ pub struct NodeStatus {
     pub head_slot: Option<Slot>,
     /// How its chain compares with the chosen one, up to the previous slot.
     pub standing: Standing,
+    /// Why it is left out, if its standing is [`Standing::OtherBranch`].
+    pub left_out_because: Option<&'static str>,
     /// Whether it is syncing; `None` while unknown.
     pub syncing: Option<bool>,
     /// Its execution client is offline or has not verified the head; `None` while unknown.
@@ -112,8 +124,9 @@ pub enum Trouble {
 impl NodeStatus {
     pub(crate) fn of(node: &Node, belief: &Belief, supervision: &Supervision) -> Self {
         let score = supervision.may_ask(node).then(|| node.score(belief.head()));
-        let other_branch = || belief.is_other_branch(node.id).then(|| OTHER_BRANCH.to_owned());
-        let not_ready_because = supervision.why_not_ready(node).or_else(other_branch);
+        let left_out_because = why_left_out(belief, node.id);
+        let not_ready_because =
+            supervision.why_not_ready(node).or_else(|| left_out_because.map(str::to_owned));
         let outdated = supervision.missing_fork(node).map(|lack| lack.to_string());
         let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
         let (is_gloas, fee_recipients_refused) =
@@ -133,6 +146,7 @@ impl NodeStatus {
                     || health.is_briefly_optimistic(Instant::now(), supervision.budgets.probe)),
             head_slot: health.head_slot,
             standing: belief.standing(node.id, last_slot),
+            left_out_because,
             syncing: health.sync.map(|sync| !sync.is_synced()),
             optimistic: health.sync.map(|sync| sync.optimistic || sync.execution_offline),
             latency_micros: health.latency_micros,
@@ -204,10 +218,7 @@ impl Status {
                     node.execution_problem().filter(|_| is_ready && node.outdated.is_none()),
                 ),
                 (Trouble::Behind, node.lag()),
-                (
-                    Trouble::OtherBranch,
-                    (node.standing == Standing::OtherBranch).then(|| OTHER_BRANCH.to_owned()),
-                ),
+                (Trouble::OtherBranch, node.left_out_because.map(str::to_owned)),
                 (Trouble::WrongDate, node.date_problem()),
                 (Trouble::FutureBlock, self.future_block(node)),
                 (Trouble::NoEvents, node.lacks_events.then(|| NO_EVENTS.to_owned())),

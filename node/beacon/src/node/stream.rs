@@ -108,7 +108,7 @@ pub(crate) async fn follow(sets: watch::Receiver<NodeSet>, supervision: Arc<Supe
         let (supervision, sink, sets) = (Arc::clone(&supervision), Arc::clone(&sink), sets.clone());
         async move {
             let deliver = |event: BeaconEvent| {
-                let is_apart = sets.borrow().belief(&supervision, None).is_other_branch(event.node);
+                let is_apart = sets.borrow().members.belief(&supervision, None).is_other_branch(event.node);
                 if !is_apart {
                     sink.deliver(event);
                 }
@@ -129,7 +129,7 @@ pub(crate) async fn follow_each<F: Future<Output = ()> + Send + 'static>(
         let mut streams = JoinSet::new();
         loop {
             let replaced = std::mem::take(&mut streams);
-            let nodes = Arc::clone(&sets.borrow_and_update().nodes);
+            let nodes = Arc::clone(&sets.borrow_and_update().members.nodes);
             for node in nodes.iter() {
                 streams.spawn(stream(Arc::clone(node)));
             }
@@ -240,7 +240,8 @@ fn note_head(supervision: &Supervision, node: &Node, head: &Head, is_verified: b
         supervision.verdicts.note(node.id, head.block, Validity::Optimistic(head.slot));
         return;
     }
-    node.health().history.push(*head);
+    node.health().history.push_event(*head);
+    supervision.heads_changed.notify_one();
     if is_verified {
         supervision.verdicts.note(node.id, head.block, Validity::Verified);
     }

@@ -31,8 +31,9 @@ use crate::node::verdicts::Verdicts;
 use common::Backoff;
 use common::sync::Mutex;
 use std::sync::Arc;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{Notify, broadcast, watch};
 use tokio::time::{Instant, sleep};
+use types::Slot;
 
 /// State shared by all node supervisors.
 #[derive(Debug)]
@@ -40,6 +41,8 @@ pub(crate) struct Supervision {
     pub budgets: Budgets,
     pub agreement: Agreement,
     pub heads: Arc<Heads>,
+    /// Notified when a node has announced or reported its head, so that the chains are compared.
+    pub heads_changed: Notify,
     pub verdicts: Verdicts,
     /// Connections left open to each node after a probe.
     pub spare_connections: usize,
@@ -58,6 +61,7 @@ impl Supervision {
             budgets: settings.budgets.clone(),
             agreement: Agreement::new(expected, nodes),
             heads: Arc::default(),
+            heads_changed: Notify::new(),
             verdicts: Verdicts::default(),
             spare_connections: settings.spare_connections,
             preparations: Mutex::default(),
@@ -113,7 +117,25 @@ impl Supervision {
             sync.optimistic = !Box::pin(self.inspect_optimistic(node, "head")).await;
         }
         node.health().note_sync(sync, asked, std::time::Instant::now());
+        self.heads_changed.notify_one();
         Ok(sync)
+    }
+
+    /// Waits until a node announces or reports a head in or after `slot`.
+    pub async fn until_head(&self, node: &Node, slot: Slot) {
+        let mut told = node.told.subscribe();
+        tokio::select! {
+            () = self.poll_head(node, slot) => {}
+            _ = told.wait_for(|head| *head >= Some(slot)) => {}
+        }
+    }
+
+    /// The same by probes alone, for a node whose event may not come.
+    pub async fn poll_head(&self, node: &Node, slot: Slot) {
+        while node.health().head_slot < Some(slot) {
+            sleep(self.budgets.data.patience).await;
+            let _failed = self.probe(node, Instant::now() + self.budgets.of(Call::Syncing).total).await;
+        }
     }
 
     /// The first fork that this process follows and the node has not scheduled.

@@ -25,6 +25,7 @@ mod renamed;
 mod rewards;
 mod slashings;
 mod spares;
+mod splits;
 mod submit;
 mod support;
 mod thin_chain;

@@ -1,13 +1,13 @@
-//! A beacon node that lags, has stalled, follows another branch or has a false head does not override a
+//! A beacon node that lags, has stalled, pays another address or has a false head does not override a
 //! healthy one.
 
 use crate::support::*;
-use beacon::{BeaconNodes, BlockRequest, NodeStatus, Settings};
+use beacon::{BeaconNodes, BlockRequest, Settings};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Decode, Encode, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot};
+use types::{Address, CommitteeIndex, Decode, Encode, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot};
 
 const BLOCKS: &str = "/eth/v3/validator/blocks/21";
 const PROPOSERS: &str = "/eth/v1/validator/duties/proposer/2";
@@ -52,13 +52,6 @@ async fn start_with(heads: &[(u8, u64)], adjust: impl Fn(&mut Settings)) -> (Vec
     let mut settings = settings(&Vec::from_iter(&all));
     adjust(&mut settings);
     (all, BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0)
-}
-
-async fn justify(epoch: u64, node: &FakeNode, nodes: &BeaconNodes) {
-    let mut finality: Value = serde_json::from_str(FINALITY).unwrap();
-    finality["data"]["current_justified"]["epoch"] = json!(epoch.to_string());
-    node.on(PATH_FINALITY, Answer::ok(&finality.to_string()));
-    let _disputed = nodes.justified().await;
 }
 
 /// The branch on which the block of slot 21 is built.
@@ -164,42 +157,48 @@ async fn a_quick_spare_that_has_stalled_does_not_beat_a_slow_node() {
     assert!(notes[0].text.contains(&format!("{}: behind", all[1].url)), "{notes:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn a_block_that_pays_another_is_taken_only_if_no_other_node_brings_one_in_time() {
+    let owner = Address::repeat_byte(7);
+    let paying_owner =
+        Answer::ok(&BLOCK_JSON.replace(&Address::repeat_byte(5).to_string(), &owner.to_string()));
+    for (first, last_resort, builder) in [(slowly(paying_owner), 50_000, 0), (Answer::Never, 100, 1)] {
+        let (all, nodes) =
+            start_with(&[(MAIN, 20); 2], |settings| settings.budgets.choice = Duration::ZERO).await;
+        all[0].on(BLOCKS, first);
+        let request = BlockRequest {
+            fee_recipient: Some(owner),
+            last_resort: Duration::from_millis(last_resort),
+            ..BlockRequest::new(Slot(21), SignatureBytes([3; 96]))
+        };
+        assert_eq!(nodes.produce_block(&request).await.unwrap().node.as_str(), all[builder].url);
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_catches_up_is_asked_again_while_the_other_is_silent() {
+    let (all, nodes) = start_with(&[(MAIN, 17), (FORK, 18)], |settings| {
+        settings.budgets.data.patience = Duration::from_millis(10);
+    })
+    .await;
+    all[0].then(PATH_DATA, [attestation(FORK, 1), attestation(MAIN, 1)]);
+    all[1].on(PATH_DATA, Answer::Never);
+    let catch_up = async {
+        all[0].wait_for(PATH_DATA, 1).await;
+        next_report(&all[0]).await;
+        all[0].on(PATH_SYNCING, report(18, 0, &[]));
+    };
+    let both = async { tokio::join!(nodes.attestation_data(Slot(18), CommitteeIndex(0), None), catch_up) };
+    let (answer, ()) = tokio::time::timeout(Duration::from_secs(30), both).await.unwrap();
+    assert_eq!(answer.unwrap().data.beacon_block_root[0], MAIN);
+}
+
 #[tokio::test]
 async fn the_duties_of_a_stalled_spare_are_not_taken_when_the_other_node_fails() {
     let (all, nodes) = start(&[(MAIN, 20), (FORK, 3)], 1).await;
     all[0].on(PROPOSERS, refusal(500, "busy"));
     let error = nodes.proposer_duties(Epoch(2)).await.unwrap_err().to_string();
     assert!(error.contains("is behind"), "{error}");
-}
-
-#[tokio::test]
-async fn a_spare_whose_branch_is_longer_and_justifies_is_named_and_never_used() {
-    let (all, nodes) = start(&[(MAIN, 14), (FORK, 14)], 1).await;
-    all[0].on(PATH_DATA, attestation(MAIN, 0));
-    all[1].on(PATH_DATA, attestation(FORK, 1));
-    let mut events = nodes.subscribe();
-    let announce = async |place: usize, slot: u64, byte: u8| {
-        all[place].wait_for(PATH_EVENTS, 1).await;
-        all[place].on(PATH_SYNCING, report(slot, 0, &[]));
-        all[place].send_event(&head_event(slot, &Root::repeat_byte(byte).to_string()));
-        let has_it = |node: &NodeStatus| node.head_slot == Some(Slot(slot));
-        until("the head is known", async || nodes.status().nodes.iter().any(has_it)).await;
-    };
-    for (place, slot, byte) in [(1, 15, 15), (0, 16, MAIN), (1, 17, FORK)] {
-        announce(place, slot, byte).await;
-    }
-    justify(0, &all[0], &nodes).await;
-    justify(1, &all[1], &nodes).await;
-    assert_eq!(branches(&nodes).await, [MAIN; 3]);
-    let heard = std::iter::from_fn(|| events.try_recv().ok()).map(|event| event.node.0);
-    assert_eq!(heard.collect::<Vec<_>>(), [1, 0], "its heads start no duty once the split shows");
-    let notes = nodes.status().notes();
-    assert!(notes[0].text.contains(&all[1].url) && notes[0].text.contains("different branches"), "{notes:?}");
-    all[0].on(PROPOSERS, refusal(500, "busy"));
-    let error = nodes.proposer_duties(Epoch(2)).await.unwrap_err().to_string();
-    assert!(error.contains("another branch"), "{error}");
-    all[0].on(PATH_SYNCING, refusal(500, "down"));
-    until("no node can serve duties", async || !nodes.status().is_ready()).await;
 }
 
 #[tokio::test]

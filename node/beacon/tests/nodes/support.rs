@@ -59,7 +59,7 @@ pub fn settings(nodes: &[&FakeNode]) -> Settings {
 
 pub fn settings_of(urls: Vec<String>) -> Settings {
     install_tls();
-    Settings { urls, budgets: budgets(), agreement: 1, spare_connections: 4, watches_relays: false }
+    Settings { budgets: budgets(), spare_connections: 4, ..Settings::new(urls, Duration::from_secs(3)) }
 }
 
 pub fn install_tls() {

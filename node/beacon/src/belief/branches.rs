@@ -1,0 +1,124 @@
+//! What is known of each pair of beacon nodes: whether they follow one chain.
+
+use crate::belief::history::Block;
+use crate::http::event::NodeId;
+use std::collections::BTreeMap;
+use types::{Checkpoint, Slot};
+
+/// Two beacon nodes. The lead comes before the spare in `beacon.urls`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Pair {
+    pub lead: NodeId,
+    pub spare: NodeId,
+}
+
+/// The result of comparing two chains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Finding {
+    /// The older head, of this slot, is on both chains.
+    Shared(Slot),
+    /// The older head is a single block that the other chain left out.
+    Orphan,
+    /// The lead has a single block of its own, which leaves out a block of the spare's.
+    Skips,
+    /// The spare lacks this block and the lead's head, which comes after it.
+    Split(Block),
+}
+
+/// How a spare stands to a lead.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Tie {
+    #[default]
+    Together,
+    /// The spare gave new checkpoints, and the chains could not be compared.
+    Unconfirmed,
+    /// The lead has refused a block of the spare's, or has yet to drop an orphan. Holds while the lead is up.
+    Skips,
+    /// The spare lacks this block of the lead's branch. Holds until it is seen to have that or a later one.
+    Split(Block),
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Relation {
+    tie: Tie,
+    /// The heads of lead and spare at the last comparison that had a result.
+    compared: Option<(Block, Block)>,
+}
+
+/// The relations of all pairs.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Branches {
+    pairs: BTreeMap<Pair, Relation>,
+    /// The source and target that were last taken from each node.
+    taken: BTreeMap<NodeId, (Checkpoint, Checkpoint)>,
+}
+
+impl Branches {
+    /// For a new list of `nodes`, after a start or reload. During a [split](Self::split) every spare is left
+    /// out until it has shown its branch, so only a node that is put first can choose the other one.
+    pub fn new(nodes: usize, split: Option<Block>) -> Self {
+        let left_out = |spare| {
+            let pair = Pair { lead: NodeId(0), spare: NodeId(spare) };
+            Some((pair, Relation { tie: Tie::Split(split?), compared: None }))
+        };
+        Self { pairs: (1..nodes).filter_map(left_out).collect(), taken: BTreeMap::new() }
+    }
+
+    /// During a split, a block that only the branch of the earliest node has.
+    pub fn split(&self) -> Option<Block> {
+        self.pairs.values().find_map(|relation| match relation.tie {
+            Tie::Split(block) => Some(block),
+            Tie::Together | Tie::Unconfirmed | Tie::Skips => None,
+        })
+    }
+
+    pub fn tie(&self, pair: Pair) -> Tie {
+        self.relation(pair).tie
+    }
+
+    /// Whether these heads call for a comparison. While the lead stands still, a spare that has passed its
+    /// head is compared again only when it gives new checkpoints.
+    pub(super) fn is_due(&self, pair: Pair, lead: Block, spare: Block) -> bool {
+        let Relation { tie, compared } = self.relation(pair);
+        compared != Some((lead, spare)) && !(tie == Tie::Together && self.has_passed(pair, lead))
+    }
+
+    /// Whether the spare was at or past this head of the lead when they were last compared.
+    pub(super) fn has_passed(&self, pair: Pair, lead: Block) -> bool {
+        self.relation(pair).compared.is_some_and(|(head, spare)| head == lead && spare.slot >= head.slot)
+    }
+
+    /// Records what a comparison of these heads has found. A block from before a split does not end it: a
+    /// node that syncs anew passes through those.
+    pub(super) fn record(&mut self, pair: Pair, heads: (Block, Block), finding: Finding) {
+        let relation = self.pairs.entry(pair).or_default();
+        relation.compared = Some(heads);
+        relation.tie = match (finding, relation.tie) {
+            (Finding::Split(block), _) => Tie::Split(block),
+            (Finding::Shared(slot), Tie::Split(block)) if slot >= block.slot => Tie::Together,
+            (_, Tie::Split(block)) => Tie::Split(block),
+            (Finding::Skips, _) => Tie::Skips,
+            (Finding::Shared(_) | Finding::Orphan, _) => Tie::Together,
+        };
+    }
+
+    /// Changes a tie that is still `from`.
+    pub(super) fn change(&mut self, pair: Pair, from: Tie, to: Tie) {
+        let relation = self.pairs.entry(pair).or_default();
+        if relation.tie == from {
+            *relation = Relation { tie: to, compared: None };
+        }
+    }
+
+    pub(super) fn was_taken(&self, node: NodeId, checkpoints: (Checkpoint, Checkpoint)) -> bool {
+        self.taken.get(&node) == Some(&checkpoints)
+    }
+
+    pub(super) fn take(&mut self, node: NodeId, checkpoints: (Checkpoint, Checkpoint)) {
+        self.taken.insert(node, checkpoints);
+    }
+
+    fn relation(&self, pair: Pair) -> Relation {
+        self.pairs.get(&pair).copied().unwrap_or_default()
+    }
+}

@@ -1,0 +1,213 @@
+//! Finds out whether two beacon nodes follow one chain, by asking each for its block of a slot. Where their
+//! heads are the same or one block apart, their events show it without a request.
+//!
+//! [`review`] keeps all pairs up to date in the background. [`confirm`] stands between a spare and a new
+//! source, which cannot wait for that.
+
+use crate::belief::Belief;
+use crate::belief::branches::{Branches, Finding, Pair, Tie};
+use crate::belief::history::{Block, HeadHistory};
+use crate::http::event::NodeId;
+use futures::future::join_all;
+use std::time::Duration;
+use tokio::time::sleep;
+use types::Slot;
+use types::beacon::AttestationData;
+
+/// A node that has no block in so many slots may not store that part of the chain, and proves nothing.
+const LONGEST_GAP: u64 = 32;
+
+/// A request failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct NoAnswer;
+
+/// The chains of the configured beacon nodes.
+pub(crate) trait Chains {
+    /// The state as of now.
+    fn belief(&self) -> Belief;
+
+    fn with_branches<T>(&self, work: impl FnOnce(&mut Branches) -> T) -> T;
+
+    /// The block that a node's chain has in this slot.
+    async fn block_at(&self, node: NodeId, slot: Slot) -> Result<Option<Block>, NoAnswer>;
+
+    /// Adds a node's head to its history, if that is verified and the node serves headers.
+    async fn read_head(&self, node: NodeId) -> Result<(), NoAnswer>;
+}
+
+/// One node of a pair.
+struct Side<'a> {
+    node: NodeId,
+    head: Block,
+    history: &'a HeadHistory,
+    is_serving: bool,
+}
+
+impl Belief {
+    /// `None` without a verified head, or with one from the future.
+    fn side(&self, node: NodeId) -> Option<Side<'_>> {
+        let report = self.reports.get(node.0)?;
+        let head = report.history.newest().filter(|head| head.slot <= self.horizon)?;
+        Some(Side { node, head, history: &report.history, is_serving: report.is_serving })
+    }
+
+    /// Whether a node reports a head that its history lacks. A report may be a slot old.
+    fn has_untold_head(&self, node: NodeId) -> bool {
+        let Some(report) = self.reports.get(node.0).filter(|report| report.is_serving) else { return false };
+        let heads = report.head.zip(report.history.newest());
+        heads.is_none_or(|(reported, known)| reported > known.slot || reported.next() < known.slot)
+    }
+
+    /// The first node before `spare` that has a say in the choice of the branch.
+    fn lead_of(&self, spare: NodeId) -> Option<NodeId> {
+        let has_a_say = |node: &NodeId| self.is_serving(*node) || self.side(*node).is_some();
+        (0..spare.0).map(NodeId).filter(|node| !self.is_other_branch(*node)).find(has_a_say)
+    }
+}
+
+/// Compares all pairs whose heads have changed. A head that has no event after `patience` is read.
+pub(crate) async fn review(chains: &impl Chains, patience: Duration) {
+    let mut belief = chains.belief();
+    let count = belief.reports.len();
+    let nodes = || (0..count).map(NodeId);
+    if count > 1 && nodes().any(|node| belief.has_untold_head(node)) {
+        sleep(patience).await;
+        belief = chains.belief();
+        let untold = nodes().filter(|node| belief.has_untold_head(*node));
+        join_all(untold.map(|node| chains.read_head(node))).await;
+        belief = chains.belief();
+    }
+    let mut reviews = Vec::new();
+    for spare in nodes().filter(|spare| belief.is_serving(*spare)) {
+        for lead in (0..spare.0).map(NodeId) {
+            reviews.push(review_pair(chains, &belief, Pair { lead, spare }));
+        }
+    }
+    join_all(reviews).await;
+}
+
+async fn review_pair(chains: &impl Chains, belief: &Belief, pair: Pair) {
+    let is_due = |(lead, spare): &(Side<'_>, Side<'_>)| {
+        chains.with_branches(|branches| branches.is_due(pair, lead.head, spare.head))
+    };
+    let finding = match belief.side(pair.lead).zip(belief.side(pair.spare)).filter(is_due) {
+        Some((lead, spare)) => settle(chains, &lead, &spare).await,
+        None => None,
+    };
+    let tie = chains.with_branches(|branches| branches.tie(pair));
+    let has_ended = match tie {
+        // The spare may have come over while the lead is away.
+        Tie::Split(block) if finding != Some(Finding::Split(block)) => {
+            chains.block_at(pair.spare, block.slot).await == Ok(Some(block))
+        }
+        Tie::Unconfirmed => !belief.is_serving(pair.lead) && belief.side(pair.lead).is_none(),
+        Tie::Together | Tie::Skips | Tie::Split(_) => false,
+    };
+    if has_ended {
+        chains.with_branches(|branches| branches.change(pair, tie, Tie::Together));
+    }
+}
+
+/// Whether attestation data from `node` may be used. Checkpoints that the lead has not given are taken only
+/// if its last verified head is on that node's chain. With an agreement above 1, other nodes confirm them.
+pub(crate) async fn confirm(chains: &impl Chains, node: NodeId, data: &AttestationData) -> bool {
+    let checkpoints = (data.source, data.target);
+    let was_taken = |node| chains.with_branches(|branches| branches.was_taken(node, checkpoints));
+    let belief = chains.belief();
+    let lead = belief.lead_of(node).filter(|_| belief.agreement == 1);
+    let mut is_in_use = !belief.is_other_branch(node);
+    if let Some(lead) = lead {
+        let pair = Pair { lead, spare: node };
+        if was_taken(lead) {
+            chains.with_branches(|branches| branches.change(pair, Tie::Unconfirmed, Tie::Together));
+        } else if is_in_use && !was_taken(node) && !could_compare(chains, &belief, pair, data).await {
+            chains.with_branches(|branches| branches.change(pair, Tie::Together, Tie::Unconfirmed));
+            return false;
+        }
+        is_in_use = !chains.belief().is_other_branch(node);
+    }
+    if is_in_use {
+        chains.with_branches(|branches| branches.take(node, checkpoints));
+    }
+    is_in_use
+}
+
+/// Compares the lead with the chain that gave `data`, and records the result.
+async fn could_compare(chains: &impl Chains, belief: &Belief, pair: Pair, data: &AttestationData) -> bool {
+    if belief.side(pair.lead).is_none() && chains.read_head(pair.lead).await.is_err() {
+        return !chains.belief().is_serving(pair.lead);
+    }
+    let has_told = belief.side(pair.spare).is_some_and(|spare| spare.head.root == data.beacon_block_root);
+    let belief = chains.belief();
+    let lead = belief.side(pair.lead).filter(|lead| lead.head.root != data.beacon_block_root);
+    let Some(lead) = lead else { return true };
+    if !has_told {
+        let _unknown = chains.read_head(pair.spare).await;
+    }
+    let belief = chains.belief();
+    let Some(spare) = belief.side(pair.spare) else { return false };
+    if settle(chains, &lead, &spare).await.is_some() {
+        return true;
+    }
+    // A spare that was synced from a checkpoint no longer has the head on which the lead once died.
+    chains.with_branches(|branches| branches.has_passed(pair, lead.head))
+}
+
+/// Compares two nodes, and records the result.
+async fn settle(chains: &impl Chains, lead: &Side<'_>, spare: &Side<'_>) -> Option<Finding> {
+    let by_events = || spare.history.contains(lead.head).then_some(Finding::Shared(lead.head.slot));
+    let finding = compare(chains, lead, spare).await.ok().or_else(by_events)?;
+    let pair = Pair { lead: lead.node, spare: spare.node };
+    chains.with_branches(|branches| branches.record(pair, (lead.head, spare.head), finding));
+    Some(finding)
+}
+
+async fn compare(chains: &impl Chains, lead: &Side<'_>, spare: &Side<'_>) -> Result<Finding, NoAnswer> {
+    if spare.head.slot <= lead.head.slot && lead.history.contains(spare.head) {
+        return Ok(Finding::Shared(spare.head.slot));
+    }
+    if spare.history.continues(lead.head) {
+        return Ok(Finding::Shared(lead.head.slot));
+    }
+    let is_spare_older = spare.head.slot < lead.head.slot;
+    let older = if is_spare_older { spare } else { lead };
+    let newer = if is_spare_older { lead } else { spare };
+    if has(chains, newer, older.head).await? {
+        return Ok(Finding::Shared(older.head.slot));
+    }
+    if is_spare_older && has(chains, lead, parent(chains, spare).await?).await? {
+        return Ok(Finding::Orphan);
+    }
+    let parent = parent(chains, lead).await?;
+    if last_until(chains, spare, lead.head.slot.saturating_sub(1)).await? == parent {
+        return Ok(Finding::Orphan);
+    }
+    Ok(if has(chains, spare, parent).await? { Finding::Skips } else { Finding::Split(parent) })
+}
+
+/// The block before a node's head. If the node cannot be asked, that is the head that it had before.
+async fn parent(chains: &impl Chains, side: &Side<'_>) -> Result<Block, NoAnswer> {
+    let slot = side.head.slot.saturating_sub(1);
+    let asked = if side.is_serving { last_until(chains, side, slot).await.ok() } else { None };
+    asked.or_else(|| side.history.last_until(slot)).ok_or(NoAnswer)
+}
+
+async fn has(chains: &impl Chains, side: &Side<'_>, block: Block) -> Result<bool, NoAnswer> {
+    Ok(last_until(chains, side, block.slot).await? == block)
+}
+
+/// A node's newest block up to `slot`. "No block in this slot" alone is also what a node says that lacks old
+/// blocks, or the endpoint.
+async fn last_until(chains: &impl Chains, side: &Side<'_>, slot: Slot) -> Result<Block, NoAnswer> {
+    let last = slot.min(side.head.slot).get();
+    for slot in (last.saturating_sub(LONGEST_GAP)..=last).rev() {
+        if let Some(block) = chains.block_at(side.node, Slot(slot)).await? {
+            return Ok(block);
+        }
+        // Without the endpoint it does not name its head either.
+        if slot == last && chains.block_at(side.node, side.head.slot).await?.is_none() {
+            break;
+        }
+    }
+    Err(NoAnswer)
+}

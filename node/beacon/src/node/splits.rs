@@ -1,0 +1,131 @@
+//! Runs [`crate::belief::compare`] against the beacon nodes, and keeps a split on disk.
+
+use crate::belief::Belief;
+use crate::belief::branches::Branches;
+use crate::belief::compare::{Chains, NoAnswer, confirm, review};
+use crate::belief::history::Block;
+use crate::http::call::Call;
+use crate::http::error::CallError;
+use crate::http::event::NodeId;
+use crate::node::heads::{self, Header};
+use crate::node::set::{Members, NodeSet};
+use crate::node::supervise::Supervision;
+use crate::node::verdicts::Validity;
+use std::fmt::Display;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use types::Slot;
+use types::beacon::AttestationData;
+
+/// The beacon nodes, for requests that all end by one deadline.
+pub(crate) struct LiveChains<'a> {
+    pub members: &'a Members,
+    pub supervision: &'a Supervision,
+    pub deadline: Instant,
+}
+
+impl LiveChains<'_> {
+    /// Passes attestation data on, unless they are of another branch, or may be.
+    ///
+    /// # Errors
+    /// [`CallError::OtherBranch`] or [`CallError::Unconfirmed`].
+    pub async fn confirmed(&self, node: NodeId, data: AttestationData) -> Result<AttestationData, CallError> {
+        if confirm(self, node, &data).await {
+            return Ok(data);
+        }
+        self.supervision.heads_changed.notify_one();
+        let is_unconfirmed = self.belief().is_unconfirmed(node);
+        Err(if is_unconfirmed { CallError::Unconfirmed } else { CallError::OtherBranch })
+    }
+
+    /// `None` if the node has no such block, or refuses the endpoint.
+    async fn header(&self, node: NodeId, block: impl Display) -> Result<Option<Header>, NoAnswer> {
+        let node = self.members.nodes.get(node.0).filter(|node| !node.health().is_lost()).ok_or(NoAnswer)?;
+        let request = heads::request(block).optional_if(true);
+        match node.ask(Call::Header, &request, self.deadline, heads::read_header).await {
+            Ok(header) => Ok(Some(header)),
+            Err(error) if error.is_final() => Ok(None),
+            Err(_) => Err(NoAnswer),
+        }
+    }
+}
+
+impl Chains for LiveChains<'_> {
+    fn belief(&self) -> Belief {
+        self.members.belief(self.supervision, None)
+    }
+
+    fn with_branches<T>(&self, work: impl FnOnce(&mut Branches) -> T) -> T {
+        work(&mut self.members.branches.lock())
+    }
+
+    async fn block_at(&self, node: NodeId, slot: Slot) -> Result<Option<Block>, NoAnswer> {
+        let Some(header) = self.header(node, slot).await? else { return Ok(None) };
+        let block = Block { slot: header.slot, root: header.root.ok_or(NoAnswer)? };
+        Ok((header.is_canonical && header.slot <= slot).then_some(block))
+    }
+
+    async fn read_head(&self, id: NodeId) -> Result<(), NoAnswer> {
+        let node = self.members.nodes.get(id.0).ok_or(NoAnswer)?;
+        let before = node.health().history.newest();
+        let Some(Header { root: Some(root), slot, optimistic, .. }) = self.header(id, "head").await? else {
+            return Ok(());
+        };
+        self.supervision.heads.note(root, slot);
+        let is_verified = optimistic != Some(true)
+            || matches!(self.supervision.verdicts.of(root), Validity::Verified | Validity::AwaitsPayload(_));
+        let mut health = node.health();
+        // An event that came meanwhile is newer.
+        if is_verified && health.history.newest() == before {
+            health.history.push(Block { slot, root });
+        }
+        Ok(())
+    }
+}
+
+/// Compares the beacon nodes whenever one reports a head, and keeps `file` in step. It holds `stored`.
+pub(crate) async fn watch_branches(
+    supervision: Arc<Supervision>,
+    sets: watch::Receiver<NodeSet>,
+    file: Option<PathBuf>,
+    mut stored: Option<Block>,
+) {
+    let budget = supervision.budgets.of(Call::Header);
+    loop {
+        supervision.heads_changed.notified().await;
+        let members = Arc::clone(&sets.borrow().members);
+        let deadline = Instant::now() + budget.total;
+        review(&LiveChains { members: &members, supervision: &supervision, deadline }, budget.patience).await;
+        // Logs what has changed.
+        members.belief(&supervision, None);
+        let split = members.branches.lock().split();
+        let Some(file) = file.clone().filter(|_| split != stored) else { continue };
+        match tokio::task::spawn_blocking(move || store(&file, split)).await {
+            Ok(Ok(())) => stored = split,
+            Ok(Err(error)) => {
+                tracing::error!(%error, "cannot record the chain split: make room in data_dir, and do not restart before that");
+            }
+            Err(_shutdown) => return,
+        }
+    }
+}
+
+/// The split that an earlier run recorded. A file that cannot be read stands for one too, which ends when
+/// the nodes share any head.
+pub(crate) fn load(file: &Path) -> Option<Block> {
+    match std::fs::read(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => None,
+        read => Some(read.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()),
+    }
+}
+
+fn store(file: &Path, split: Option<Block>) -> io::Result<()> {
+    match split {
+        Some(block) => common::files::replace(file, &serde_json::to_vec(&block)?),
+        None if file.exists() => std::fs::remove_file(file),
+        None => Ok(()),
+    }
+}
