@@ -144,7 +144,9 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a second signer is not joined, and without the rule it is", &|| {
             second_signer::holds_and_is_needed(search)
         }),
-        ("a spare or a neighbour costs no duty", &|| laws::run(search, 0..LAW_SEEDS)),
+        ("a spare or a neighbour costs no duty, and a spare leads into no split", &|| {
+            laws::run(search, 0..LAW_SEEDS)
+        }),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
     let tests: Vec<_> = tests.into_iter().filter(|(name, _)| name.contains(only)).collect();

@@ -31,6 +31,7 @@ pub struct History {
     pub builders: world::builders::Heard,
     pub on_chain: world::OnChain,
     pub results: world::results::Results,
+    pub other_sources: Vec<i64>,
 }
 
 /// Makes a panic within a history a violation, also one that the product catches.
@@ -88,8 +89,9 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     let builders = world::with(|world| std::mem::take(&mut world.builders));
     let on_chain = world::with(|world| std::mem::take(&mut world.on_chain));
     let results = world::with(|world| std::mem::take(&mut world.results));
+    let other_sources = world::with(|world| std::mem::take(&mut world.other_sources));
     WORLD.set(None);
-    History { violation: VIOLATION.take(), totals, builders, on_chain, results }
+    History { violation: VIOLATION.take(), totals, builders, on_chain, results, other_sources }
 }
 
 fn run_until(ms: u64, hosts: usize, events: &mut u64) {

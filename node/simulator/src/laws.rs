@@ -1,14 +1,15 @@
-//! Two laws, each checked on pairs of histories with the same seed. `LAWS.md` states them, and why each exception must be.
+//! Three laws, each checked on the histories of a seed. `LAWS.md` states them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, ensure};
 
+use crate::history::History;
 use crate::injection::{self, Injection};
 use crate::invariants::Invariant;
-use crate::scenario::{BeaconNode, Kind, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario, VALIDATORS};
+use crate::scenario::{BeaconNode, Kind, SLOT_MS, Scenario, VALIDATORS, epoch_of};
 use crate::search::Search;
 use crate::world::results::Outcome;
 use crate::{fixture, history};
@@ -22,33 +23,57 @@ pub const RULE: &str = "laws";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Law {
-    Spare,
+    Rewards,
+    Safety,
     Neighbour,
 }
 
-/// Why a beacon node that was added may make a result worse.
+/// Why a law says nothing about a duty: its own words leave it out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Exception {
-    FirstNodeForks,
-    SplitNotShown,
+enum Outside {
+    TwoChains,
     NoCurrentNode,
-    BetterBlockAwaited,
+    BestBlockAwaited,
+    NoOwnBlock,
 }
 
-/// How a duty's result changed.
+/// What became of a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Change {
-    Same,
+enum Verdict {
+    Held,
     Better,
-    Excepted(Exception),
-    Worse,
+    Outside(Outside),
+    Violated,
 }
 
 #[derive(Default)]
 pub struct Findings {
-    duties: BTreeMap<(Law, Change), u64>,
-    /// The first of each pair that has one, with the scenario that has more.
+    duties: BTreeMap<(Law, Verdict), u64>,
+    /// The first of each seed and law that has one, with its scenario.
     violations: BTreeMap<(u64, Law), (String, Scenario)>,
+}
+
+/// The verdicts on one seed's duties, and the first violation.
+#[derive(Default)]
+struct Judgement {
+    verdicts: Vec<Verdict>,
+    violation: Option<String>,
+}
+
+impl Judgement {
+    /// The other invariants know neither several beacon nodes nor a neighbour.
+    fn run(&mut self, scenario: &Scenario, injection: Injection) -> History {
+        let history = history::run(scenario, injection.checking_only(Invariant::NoSlashing));
+        self.violation = self.violation.take().or(history.violation.as_ref().map(ToString::to_string));
+        history
+    }
+
+    fn add(&mut self, verdict: Verdict, duty: impl FnOnce() -> String) {
+        self.verdicts.push(verdict);
+        if verdict == Verdict::Violated {
+            self.violation.get_or_insert_with(duty);
+        }
+    }
 }
 
 /// Whether `after` is worth less than `before`, or is late where that was clearly in time.
@@ -58,87 +83,124 @@ fn is_worse(before: Option<&Outcome>, after: Option<&Outcome>) -> bool {
     after.is_none_or(|after| after.worth < before.worth || (was_in_time && after.margin_ms < 0))
 }
 
-/// Whether a node is up when a slot's attestations are due, and has the blocks by then.
-fn is_current(node: &BeaconNode, slot: i64) -> bool {
-    let due = slot.cast_unsigned() * SLOT_MS + SLOT_MS / 3;
-    node.lag_ms < 1_000 && node.stalled_after.is_none_or(|last| last >= slot) && !node.down_ms.contains(&due)
+/// Whether any of these milliseconds is in one of these slots.
+fn touches(ms: &Range<u64>, slots: Range<i64>) -> bool {
+    let start = |slot: i64| slot.max(0).cast_unsigned() * SLOT_MS;
+    !ms.is_empty() && ms.start < start(slots.end) && start(slots.start) < ms.end
 }
 
-/// The last slot that a split from slot `from` on may spoil. The branches take turns, so the third block shows it. If a node is down
-/// by then, that takes until it is back, and the duties of that epoch may be those of the other branch.
-fn split_hidden_until<'a>(from: i64, nodes: impl Iterator<Item = &'a BeaconNode>) -> i64 {
-    let third_block = from.cast_unsigned() + 2;
-    let outages = nodes
-        .map(|node| &node.down_ms)
-        .filter(|down| !down.is_empty() && down.start / SLOT_MS <= third_block);
-    let shown = outages.map(|down| down.end / SLOT_MS).filter(|back| *back >= from.cast_unsigned()).max();
-    let epoch_end = |slot: u64| {
-        (slot + SLOTS_PER_EPOCH - NEXT_EPOCH + 1).next_multiple_of(SLOTS_PER_EPOCH) + NEXT_EPOCH
-            - SLOTS_PER_EPOCH
-            - 1
-    };
-    shown.map_or(third_block, |back| epoch_end(back + 2)).cast_signed()
+/// Whether a node is up throughout a slot, and gets its block in time.
+fn is_current(node: &BeaconNode, slot: i64) -> bool {
+    node.lag_ms < 1_000
+        && node.stalled_after.is_none_or(|last| last >= slot)
+        && !touches(&node.down_ms, slot..slot + 1)
 }
 
 /// `place` is that of the added node. `results` are those without and with it, if the duty has both.
-fn exception(
+fn outside_rewards(
     more: &Scenario,
     place: usize,
-    (kind, slot): (Kind, i64),
+    kind: Kind,
+    slot: i64,
     results: Option<(&Outcome, &Outcome)>,
-) -> Option<Exception> {
+) -> Option<Outside> {
     let added = &more.beacon_nodes[place];
     let all = || more.beacon_nodes.iter().filter(|node| node.operators == added.operators);
     let is_slower = || all().any(|node| is_current(node, slot - 1) && node.block_ms < added.block_ms);
     let is_only_delayed = results.is_some_and(|(before, after)| {
         before.worth == after.worth && before.margin_ms - after.margin_ms <= BEST_BLOCK_WAIT_MS + JITTER_MS
     });
-    match added.forked_from {
-        Some(_) if place == 0 => Some(Exception::FirstNodeForks),
-        Some(from) if slot <= split_hidden_until(from, all()) => Some(Exception::SplitNotShown),
-        _ if !all().any(|node| is_current(node, slot) && node.forked_from.is_none()) => {
-            Some(Exception::NoCurrentNode)
-        }
-        _ if kind == Kind::Block && is_only_delayed && is_slower() => Some(Exception::BetterBlockAwaited),
-        _ => None,
+    // An orphan is a node's head until the next slot's block comes.
+    if all().filter_map(|node| node.orphan_at).any(|orphan| (orphan..=orphan + 1).contains(&slot)) {
+        Some(Outside::TwoChains)
+    } else if !all().any(|node| is_current(node, slot) && !(kind == Kind::Block && node.pays_stranger)) {
+        Some(Outside::NoCurrentNode)
+    } else {
+        (kind == Kind::Block && is_only_delayed && is_slower()).then_some(Outside::BestBlockAwaited)
     }
 }
 
+/// Compares the duties of a day with those of the same day with `more`. `added` is the place of the added beacon node, if that is what it has.
+fn judge_pair(day: &Scenario, more: &Scenario, added: Option<usize>, injection: Injection) -> Judgement {
+    let mut judgement = Judgement::default();
+    let [before, after] = [day, more].map(|it| judgement.run(it, injection).results);
+    let duties = BTreeSet::from_iter(before.keys().chain(after.keys()));
+    for duty @ &(kind, validator, slot) in
+        duties.into_iter().filter(|(_, validator, _)| *validator < VALIDATORS)
+    {
+        let [before, after] = [&before, &after].map(|results| results.get(duty));
+        let verdict = if is_worse(before, after) {
+            let outside = added.and_then(|place| outside_rewards(more, place, kind, slot, before.zip(after)));
+            outside.map_or(Verdict::Violated, Verdict::Outside)
+        } else if is_worse(after, before) {
+            Verdict::Better
+        } else {
+            Verdict::Held
+        };
+        judgement.add(verdict, || {
+            format!("{kind:?} of validator {validator} in slot {slot}: {before:?}, then {after:?}")
+        });
+    }
+    judgement
+}
+
+/// Whether the first node had shown a branch of its own when the source of an attestation in `slot` became the source. It takes two blocks,
+/// at a time when node and operators were up; or one that leaves out a block of the other branch, while the node stays up.
+fn has_own_branch(day: &Scenario, from: i64, slot: i64) -> bool {
+    let first = &day.beacon_nodes[0];
+    let began = (0..=slot).find(|earlier| epoch_of(*earlier) == epoch_of(slot)).unwrap_or(slot);
+    let own_before = |until: i64| Vec::from_iter((from..until).filter(|slot| day.chain.has_block(*slot)));
+    // A node without events is read once a slot.
+    let is_watched = |slot: i64| {
+        let outages = day.incidents.iter().map(|incident| &incident.ms).chain([&first.down_ms]);
+        !outages.into_iter().any(|ms| touches(ms, slot..slot + 2))
+    };
+    let was_seen = (0..=(began - 2).max(0)).any(|slot| is_watched(slot) && own_before(slot).len() >= 2);
+    let skips = own_before(began - 1).iter().any(|own| *own > from);
+    was_seen || (skips && !touches(&first.down_ms, began - 1..i64::from(u32::MAX)))
+}
+
+fn judge_split(day: &Scenario, injection: Injection) -> Judgement {
+    let mut judgement = Judgement::default();
+    let history = judgement.run(day, injection);
+    let spare = day.beacon_nodes.last().expect("a split has a spare");
+    let from = spare.forked_from.expect("it is on the other branch");
+    let attested = history.results.keys().filter(|(kind, ..)| *kind == Kind::Attestation);
+    judgement.verdicts.extend(attested.map(|_| Verdict::Held));
+    let events = if spare.has_no_events { "no events" } else { "events" };
+    for slot in BTreeSet::from_iter(history.other_sources) {
+        let verdict = if has_own_branch(day, from, slot) {
+            Verdict::Violated
+        } else {
+            Verdict::Outside(Outside::NoOwnBlock)
+        };
+        judgement.add(verdict, || {
+            format!("an attestation of slot {slot} has the source of a spare that sends {events}")
+        });
+    }
+    judgement
+}
+
 fn check(law: Law, seed: u64, injection: Injection, findings: &Mutex<Findings>) {
-    let (day, more, place) = match law {
-        Law::Spare => Scenario::with_and_without_a_spare(seed),
+    let (judgement, scenario) = match law {
+        Law::Rewards => {
+            let (day, more, place) = Scenario::with_and_without_a_spare(seed);
+            (judge_pair(&day, &more, Some(place), injection), more)
+        }
+        Law::Safety => {
+            let day = Scenario::with_a_spare_on_another_branch(seed);
+            (judge_split(&day, injection), day)
+        }
         Law::Neighbour => {
             let (day, more) = Scenario::with_and_without_a_neighbour(seed);
-            (day, more, 0)
+            (judge_pair(&day, &more, None, injection), more)
         }
     };
-    // The other invariants know neither several beacon nodes nor a neighbour.
-    let [before, after] =
-        [&day, &more].map(|it| history::run(it, injection.checking_only(Invariant::NoSlashing)));
-    let mut violation = before.violation.or(after.violation).map(|violation| violation.to_string());
     let mut findings = findings.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut duties = before.results.clone();
-    duties.extend(&after.results);
-    for duty @ &(kind, validator, slot) in duties.keys().filter(|(_, validator, _)| *validator < VALIDATORS) {
-        let (before, after) = (before.results.get(duty), after.results.get(duty));
-        let change = if is_worse(before, after) {
-            let exception = (law == Law::Spare)
-                .then(|| exception(&more, place, (kind, slot), before.zip(after)))
-                .flatten();
-            exception.map_or(Change::Worse, Change::Excepted)
-        } else if is_worse(after, before) {
-            Change::Better
-        } else {
-            Change::Same
-        };
-        *findings.duties.entry((law, change)).or_default() += 1;
-        if change == Change::Worse {
-            violation.get_or_insert_with(|| {
-                format!("{kind:?} of validator {validator} in slot {slot}: {before:?}, then {after:?}")
-            });
-        }
+    for verdict in judgement.verdicts {
+        *findings.duties.entry((law, verdict)).or_default() += 1;
     }
-    findings.violations.extend(violation.map(|violation| ((seed, law), (violation, more))));
+    findings.violations.extend(judgement.violation.map(|violation| ((seed, law), (violation, scenario))));
 }
 
 fn search(search: Search, seeds: Range<u64>) -> Findings {
@@ -148,7 +210,7 @@ fn search(search: Search, seeds: Range<u64>) -> Findings {
     let next = || seeds.lock().ok()?.next().filter(|_| goes_on());
     let work = || {
         while let Some(seed) = next() {
-            [Law::Spare, Law::Neighbour]
+            [Law::Rewards, Law::Safety, Law::Neighbour]
                 .into_iter()
                 .for_each(|law| check(law, seed, search.injection, &findings));
         }
@@ -157,11 +219,11 @@ fn search(search: Search, seeds: Range<u64>) -> Findings {
     findings.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Checks both laws on these seeds, and prints how the results changed.
+/// Checks all laws on these seeds, and prints what became of the duties.
 pub fn run(how: Search, seeds: Range<u64>) -> Result<()> {
     let Findings { duties, violations } = search(Search { keep_going: true, ..how }, seeds.clone());
-    println!("{} pairs for each law\n| Law | Result | Duties |\n|---|---|---|", seeds.end - seeds.start);
-    duties.iter().for_each(|((law, change), count)| println!("| {law:?} | {change:?} | {count} |"));
+    println!("{} seeds for each law\n| Law | Result | Duties |\n|---|---|---|", seeds.end - seeds.start);
+    duties.iter().for_each(|((law, verdict), count)| println!("| {law:?} | {verdict:?} | {count} |"));
     violations.iter().for_each(|((seed, law), (what, _))| println!("seed {seed}, {law:?}: {what}"));
     println!("{} violations", violations.len());
     if let Some(((seed, _), (_, scenario))) = violations.first_key_value() {
@@ -176,17 +238,16 @@ pub fn run(how: Search, seeds: Range<u64>) -> Result<()> {
 
 /// Each of the rules that the laws forbid violates one within `seeds`.
 pub fn find_defects(how: Search, seeds: Range<u64>) -> Result<()> {
-    for defect in injection::defects().filter(|defect| defect.rule == RULE) {
-        let injection = Injection::of(&[defect.name]);
+    for name in injection::defects().filter(|defect| defect.rule == RULE).map(|defect| defect.name) {
+        let injection = Injection::of(&[name]);
         let found = search(Search { injection, keep_going: false, ..how }, seeds.clone()).violations;
-        ensure!(!found.is_empty(), "{} is not found", defect.name);
+        ensure!(!found.is_empty(), "{name} is not found");
         for ((seed, law), (what, _)) in found.iter().take(1) {
             ensure!(
                 search(how, *seed..seed + 1).violations.is_empty(),
-                "seed {seed} fails without {} too",
-                defect.name
+                "seed {seed} fails without {name} too"
             );
-            println!("{}: seed {seed}, {law:?}: {what}", defect.name);
+            println!("{name}: seed {seed}, {law:?}: {what}");
         }
     }
     Ok(())

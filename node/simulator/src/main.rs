@@ -60,7 +60,7 @@ struct Arguments {
     /// Inject each defect in turn, and print the first seed that finds it; fails if one is not found
     #[arg(long, group = "mode")]
     defects: bool,
-    /// Check the two laws on the pairs of histories of these seeds
+    /// Check the three laws on the histories of these seeds
     #[arg(long, group = "mode", value_name = "A..B", value_parser = seeds)]
     laws: Option<Range<u64>>,
     /// Run the bounded set of CI

@@ -155,6 +155,9 @@ pub struct BeaconNodes;
 impl BeaconNodes {
     pub fn new() -> Self {
         world::with(World::report_sync);
+        if several::are_listed() {
+            several::start();
+        }
         Self
     }
 

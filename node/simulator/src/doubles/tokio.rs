@@ -87,8 +87,8 @@ pub mod time {
             Self(executor::now())
         }
 
-        pub fn elapsed(self) -> Duration {
-            Self::now().saturating_duration_since(self)
+        pub fn elapsed(&self) -> Duration {
+            Self::now().saturating_duration_since(*self)
         }
 
         pub const fn saturating_duration_since(self, earlier: Self) -> Duration {

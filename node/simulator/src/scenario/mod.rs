@@ -25,7 +25,7 @@ use types::{Epoch, Slot};
 pub use self::chain::{Chain, Split};
 pub use self::checkpoints::{DISGUISED, Lie, MOVED, Proofs};
 pub use self::healing::TAKEOVER;
-pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour};
+pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour, epoch_of};
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
 pub use self::second_signer::{HEARING_SLOTS, Occasion, SECOND_SIGNER_SEEDS, SecondSigner};

@@ -1,4 +1,4 @@
-//! Pairs of scenarios for [the laws](crate::laws): an ordinary day, and the same day with one more beacon node or with a neighbour.
+//! Scenarios for [the laws](crate::laws): an ordinary day, the same day with one more beacon node or with a neighbour, and a chain split.
 
 use std::ops::Range;
 
@@ -26,6 +26,13 @@ pub struct BeaconNode {
     pub stalled_after: Option<i64>,
     /// From this slot on it follows a branch that has its blocks in the chain's empty slots, and justifies.
     pub forked_from: Option<i64>,
+    /// It gets a block in this slot, which is empty on the chain, and drops it with the chain's next.
+    pub orphan_at: Option<i64>,
+    pub has_no_events: bool,
+    /// It ignores fee recipients.
+    pub pays_stranger: bool,
+    /// The operator reloads its list of beacon nodes then.
+    pub reloaded_ms: Option<u64>,
     /// How long it takes for attestation data, for a block and for duties.
     pub data_ms: u64,
     pub block_ms: u64,
@@ -58,6 +65,11 @@ impl Neighbour {
     }
 }
 
+/// The history's number of the epoch of any slot.
+pub const fn epoch_of(slot: i64) -> i64 {
+    (slot - NEXT_EPOCH.cast_signed()).div_euclid(SLOTS_PER_EPOCH.cast_signed()) + 1
+}
+
 impl BeaconNode {
     fn draw(dice: &mut Dice, operators: Vec<u64>, is_current: bool) -> Self {
         let mut slowly = |slow: &[u64]| if dice.one_in(2) { dice.pick(slow) } else { 20 };
@@ -74,7 +86,19 @@ impl BeaconNode {
             let from = 1 + dice.below(SLOTS * SLOT_MS);
             node.down_ms = from..from + dice.pick(&[500, 2_000, 15_000, 100_000]);
         }
+        node.has_no_events = dice.one_in(6);
+        node.reloaded_ms = dice.one_in(6).then(|| dice.below(SLOTS * SLOT_MS));
         node
+    }
+
+    /// Gives it the orphan of an empty slot, on which it may stall or die.
+    fn take_orphan(&mut self, dice: &mut Dice, slot: u64) {
+        self.orphan_at = Some(slot.cast_signed());
+        match dice.below(3) {
+            0 => self.stalled_after = self.stalled_after.or(self.orphan_at),
+            1 => self.down_ms = slot * SLOT_MS + 11_000..u64::MAX,
+            _ => {}
+        }
     }
 }
 
@@ -139,12 +163,18 @@ impl Scenario {
         }
         let (place, mut spare) =
             (dice.index(day.beacon_nodes.len() + 1), BeaconNode::draw(dice, some, false));
+        spare.pays_stranger = dice.one_in(5);
         if dice.one_in(8) {
-            (spare.lag_ms, spare.stalled_after) = (0, None);
-            spare.forked_from = Some(1 + dice.below(SLOTS / 2).cast_signed());
-        }
-        if spare.forked_from.is_some() || dice.one_in(8) {
             day.chain.skipped = 1;
+        } else if dice.one_in(4) {
+            // An even slot, in which the committee has no block.
+            let slot = 2 + 2 * dice.below(SLOTS / 2 - 2);
+            day.chain.empty = slot..slot + 1;
+            let taker = if dice.one_in(3) { &mut day.beacon_nodes[0] } else { &mut spare };
+            taker.take_orphan(dice, slot);
+        }
+        if dice.one_in(6) {
+            day.restart(dice, &spare.operators[..1]);
         }
         let block_ms = dice.pick(&[100, 600, 1_400]);
         day.beacon_nodes.push(BeaconNode {
@@ -158,16 +188,47 @@ impl Scenario {
         (day, more, place)
     }
 
+    /// After a slot's duties, and back well within a slot: so two histories lose the same slots to it.
+    fn restart(&mut self, dice: &mut Dice, operators: &[u64]) {
+        let from = (1 + dice.below(SLOTS / 2)) * SLOT_MS + 10_000;
+        let until = from + dice.below(3) * SLOT_MS + 3_000 + dice.below(9_000);
+        self.suffer(Fault::Crash { events: 0 }, operators, from..until);
+    }
+
+    /// A split like Holesky's. Every operator's first beacon node stays on the chain, which is thin and justifies nothing more. Its last
+    /// one follows the other branch, which justifies.
+    pub fn with_a_spare_on_another_branch(seed: u64) -> Self {
+        let dice = &mut Dice::new(seed);
+        let mut day = Self::ordinary_day(dice);
+        day.duties.retain(|duty| duty.kind != Kind::Block);
+        let from = dice.below(2 * SLOTS_PER_EPOCH).cast_signed() - 12;
+        day.chain.skipped = dice.pick(&[1, 4, 4, 9]);
+        day.chain.unjustified = epoch_of(from) + 1..i64::MAX;
+        let all = Vec::from_iter(day.operators());
+        let mut first = BeaconNode::draw(dice, all.clone(), true);
+        if dice.one_in(2) {
+            first.down_ms = dice.below(SLOTS * SLOT_MS)..u64::MAX;
+        }
+        let mut spare = BeaconNode::draw(dice, all.clone(), true);
+        spare.forked_from = Some(from);
+        spare.down_ms = 0..0;
+        spare.has_no_events = dice.one_in(2);
+        spare.reloaded_ms = dice.one_in(2).then(|| dice.below(SLOTS * SLOT_MS));
+        let between = dice.one_in(4).then(|| BeaconNode::draw(dice, all.clone(), false));
+        day.beacon_nodes = [Some(first), between, Some(spare)].into_iter().flatten().collect();
+        if dice.one_in(2) {
+            day.restart(dice, &all);
+        }
+        day
+    }
+
     /// A day on which the last operator mostly restarts, and the same with a neighbour.
     pub fn with_and_without_a_neighbour(seed: u64) -> (Self, Self) {
         let dice = &mut Dice::new(seed);
         let mut day = Self::ordinary_day(dice);
         day.options.push(Choice::SecondCopySearch);
         if !dice.one_in(4) {
-            // After the slot's duties, and back well within a slot: so both histories lose the same slots to it.
-            let from = (1 + dice.below(SLOTS / 2)) * SLOT_MS + 10_000;
-            let until = from + dice.below(3) * SLOT_MS + 3_000 + dice.below(9_000);
-            day.suffer(Fault::Crash { events: 0 }, &[day.size], from..until);
+            day.restart(dice, &[day.size]);
         }
         let neighbour = dice.pick(&[
             Neighbour::DeadCommittee { has_peers: false },

@@ -7,11 +7,14 @@ use types::{Checkpoint, CommitteeIndex, Epoch, Root, Slot, ValidatorIndex};
 use super::chain::root;
 use super::{World, now_ms};
 use crate::executor::host;
-use crate::product::belief::{Belief, Report};
+use crate::product::belief::Report;
+use crate::product::belief::history::{Block, HeadHistory};
 use crate::scenario::{BeaconNode, Kind, SLOT_MS, SLOTS_PER_EPOCH};
 
 /// The branch of a forked node's blocks.
-const FORK: u64 = 4;
+pub const FORK: u64 = 4;
+/// That of an orphan.
+const ORPHAN: u64 = 6;
 /// Marks a checkpoint or a shuffling that rests on an older block than the chain's.
 const OUTDATED: u64 = 5;
 /// The client remembers the slots of so many blocks.
@@ -39,23 +42,31 @@ impl World {
     }
 
     fn has_block_at(&self, node: &BeaconNode, slot: i64) -> bool {
-        self.scenario.chain.has_block(slot) != node.forked_from.is_some_and(|from| slot >= from)
-            && node.stalled_after.is_none_or(|last| slot <= last)
+        let is_own = node.forked_from.is_some_and(|from| slot >= from) || node.orphan_at == Some(slot);
+        self.scenario.chain.has_block(slot) != is_own && node.stalled_after.is_none_or(|last| slot <= last)
     }
 
     /// A node's newest block up to a slot.
     pub fn head_at(&self, node: &BeaconNode, until: i64) -> i64 {
         let now = now_ms().cast_signed();
         let is_there = |slot: &i64| self.has_block_at(node, *slot) && self.arrival_ms(node, *slot) <= now;
+        let is_dropped = |slot: &i64| node.orphan_at == Some(*slot) && is_there(&(slot + 1));
         (i64::MIN..=until.min(now / SLOT_MS.cast_signed()))
             .rev()
-            .find(is_there)
+            .find(|slot| is_there(slot) && !is_dropped(slot))
             .expect("the chain has no beginning")
     }
 
     pub fn block_at(&self, node: &BeaconNode, slot: i64) -> Root {
         let is_forked = node.forked_from.is_some_and(|from| slot >= from);
-        root(self.scenario.any_slot(slot).0, if is_forked { FORK } else { 0 })
+        let branch = if node.orphan_at == Some(slot) { ORPHAN } else { u64::from(is_forked) * FORK };
+        root(self.scenario.any_slot(slot).0, branch)
+    }
+
+    /// The same as [`Self::head_at`], as a header names it.
+    pub fn header_at(&self, node: &BeaconNode, until: i64) -> Block {
+        let head = self.head_at(node, until);
+        Block { slot: self.scenario.any_slot(head), root: self.block_at(node, head) }
     }
 
     /// The slot that the client takes for an answer on a block: that block's if it is remembered, else that of the node's head.
@@ -71,7 +82,9 @@ impl World {
 
     fn source_at(&self, node: &BeaconNode, epoch: Epoch) -> Checkpoint {
         let epoch_of = |slot| self.rules.network.epoch_of(self.scenario.any_slot(slot));
-        let source = self.scenario.justified(epoch.min(epoch_of(self.head_at(node, i64::MAX)).next()));
+        let epoch = epoch.min(epoch_of(self.head_at(node, i64::MAX)).next());
+        let source =
+            if node.forked_from.is_some() { epoch.saturating_sub(1) } else { self.scenario.justified(epoch) };
         let is_forked = node.forked_from.is_some_and(|from| source > epoch_of(from));
         Checkpoint { epoch: source, root: root(source.0, if is_forked { FORK } else { 0 }) }
     }
@@ -114,7 +127,8 @@ impl World {
     /// The event that a node sends for a slot now, if any.
     pub fn event_at(&self, node: &BeaconNode, slot: i64) -> Option<Head> {
         let epoch = self.rules.network.epoch_of(self.scenario.any_slot(slot));
-        (self.has_block_at(node, slot) && !node.down_ms.contains(&now_ms())).then(|| Head {
+        let is_silent = node.has_no_events || node.down_ms.contains(&now_ms());
+        (self.has_block_at(node, slot) && !is_silent).then(|| Head {
             slot: self.scenario.any_slot(slot),
             block: self.block_at(node, slot),
             epoch_transition: false,
@@ -124,27 +138,45 @@ impl World {
         })
     }
 
-    /// What the current host's client makes of its nodes. Its probes are always up to date.
-    pub fn belief(&self, horizon: Slot) -> Belief {
-        let report = |(place, node): (usize, BeaconNode)| {
-            let history = self.machines[host()].heads.get(&place).cloned().unwrap_or_default();
-            let (is_up, head) =
-                (!node.down_ms.contains(&now_ms()), self.scenario.any_slot(self.head_at(&node, i64::MAX)));
+    fn heads_of(&self, place: usize) -> HeadHistory {
+        self.machines[host()].heads.get(&place).cloned().unwrap_or_default()
+    }
+
+    /// What the current host's client knows of its nodes. Its probes are always up to date.
+    pub fn reports(&self) -> Vec<Report> {
+        let report = |(place, node): (usize, &BeaconNode)| {
+            let history = self.heads_of(place);
+            let is_up = !node.down_ms.contains(&now_ms());
+            let head = if is_up { Some(self.header_at(node, i64::MAX)) } else { history.newest() };
             Report {
-                head: if is_up { Some(head) } else { history.newest().map(|event| event.slot) },
-                justified: is_up
-                    .then(|| (self.source_at(&node, self.rules.network.epoch_of(head)).epoch, head)),
+                head: head.map(|head| head.slot),
                 history,
                 is_serving: is_up,
                 is_reliable: is_up,
                 has_kept_up: true,
             }
         };
-        Belief::new(
-            self.beacon_nodes().into_iter().enumerate().map(report).collect(),
-            1,
-            SLOTS_PER_EPOCH,
-            horizon,
-        )
+        self.beacon_nodes().iter().enumerate().map(report).collect()
+    }
+
+    /// The rule of the defect `split-inferred`: two nodes have announced blocks in turn, or their justified epochs are two apart.
+    pub fn seem_apart(&self, places: [usize; 2]) -> bool {
+        let nodes = self.beacon_nodes();
+        let now = self.scenario.epoch_of(now_ms() / SLOT_MS);
+        let [ours, theirs] = places.map(|place| self.source_at(&nodes[place], now).epoch.0);
+        let own = |one: usize, other: usize| {
+            let heads = self.heads_of(one);
+            let earlier = |block: &Block| heads.last_until(block.slot.saturating_sub(1));
+            let all = std::iter::successors(heads.newest(), earlier);
+            Vec::from_iter(
+                all.take_while(|block| !self.heads_of(other).contains(*block)).map(|block| block.slot),
+            )
+        };
+        let [one, other] = [own(places[0], places[1]), own(places[1], places[0])];
+        let is_in_turn = !one.is_empty()
+            && !other.is_empty()
+            && one.last() <= other.first()
+            && other.last() <= one.first();
+        is_in_turn || ours.abs_diff(theirs) > 1
     }
 }

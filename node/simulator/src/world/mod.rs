@@ -35,7 +35,8 @@ use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, duplicate_instance, readiness, repetition, slashing};
 use crate::mixer::Mixer;
-use crate::product::belief::HeadHistory;
+use crate::product::belief::branches::Branches;
+use crate::product::belief::history::{Block, HeadHistory};
 use crate::product::sightings::Sightings;
 use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
 
@@ -64,6 +65,8 @@ pub struct World {
     pub signer: Option<signer::Signer>,
     pub on_chain: OnChain,
     pub results: results::Results,
+    /// The slots of attestations whose source only the other branch has justified.
+    pub other_sources: Vec<i64>,
     pub blocks: Blocks,
     pub builders: builders::Heard,
     pub consensus: consensus::Transcript,
@@ -95,6 +98,10 @@ pub struct Machine {
     pub sightings: Sightings,
     /// What each of several beacon nodes has announced to its process.
     pub heads: BTreeMap<usize, HeadHistory>,
+    /// How their chains compare.
+    pub branches: Branches,
+    /// The split that is on its disk.
+    pub split: Option<Block>,
     /// Of its beacon node.
     pub memory: proposals::Memory,
     pub disk: disk::Disk,
@@ -127,6 +134,8 @@ impl World {
             readiness: readiness::Record::default(),
             sightings: Sightings::default(),
             heads: BTreeMap::new(),
+            branches: Branches::default(),
+            split: None,
             memory: proposals::Memory::new(scenario),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
@@ -147,6 +156,7 @@ impl World {
             signer: scenario.has(Choice::RemoteSigner).then(|| signer::Signer::new(scenario)),
             on_chain: OnChain::new(),
             results: results::Results::new(),
+            other_sources: Vec::new(),
             blocks: Blocks::default(),
             builders: builders::Heard::default(),
             consensus: consensus::Transcript::default(),

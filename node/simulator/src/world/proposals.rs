@@ -13,7 +13,7 @@ use super::{World, now_ms};
 use crate::executor::{host, now};
 use crate::invariants::blocks::Built;
 use crate::keys::Key;
-use crate::scenario::{Conduct, Fault, Kind, Scenario, VALIDATORS};
+use crate::scenario::{BeaconNode, Conduct, Fault, Kind, Scenario, VALIDATORS};
 
 /// The owner's fee recipient when a history begins. Relays have it from a registration of that time.
 pub const FIRST_RECIPIENT: Address = Address::repeat_byte(0xa1);
@@ -76,12 +76,12 @@ impl World {
         began.into_iter().any(|ms| self.here().memory.refusals.insert(ms))
     }
 
-    /// Another block for every request, on `parent` or on the node's head; `None` if the RANDAO reveal is not of the proposer that the node knows.
+    /// Another block for every request, by one of several nodes or by the only one; `None` if the RANDAO reveal is not of the proposer that the node knows.
     pub fn build(
         &mut self,
         slot: Slot,
         randao_reveal: SignatureBytes,
-        parent: Option<Root>,
+        node: Option<&BeaconNode>,
     ) -> Option<(AnyProposedBlock, Option<OwnPayload>)> {
         let duties = self.proposer_duties(self.rules.network.epoch_of(slot));
         let proposer = duties.duties.iter().find(|duty| duty.slot == slot)?.validator_index;
@@ -103,11 +103,19 @@ impl World {
         } else {
             (Some(FIRST_RECIPIENT), true)
         };
-        let payee = if conduct == Some(Conduct::PaysStranger) { STRANGER } else { told.unwrap_or_default() };
-        let is_local = !has_builder && !conduct.is_some_and(Conduct::lies_about_blocks);
-        let parent_root = parent
-            .unwrap_or_else(|| self.parent(slot, if conduct == Some(Conduct::OldParent) { 8 } else { 0 }));
-        let state_root = super::chain::root(now(), host() as u64);
+        let ignores_owner = node.is_some_and(|node| node.pays_stranger);
+        let payee = if ignores_owner || conduct == Some(Conduct::PaysStranger) {
+            STRANGER
+        } else {
+            told.unwrap_or_default()
+        };
+        let is_local = ignores_owner || (!has_builder && !conduct.is_some_and(Conduct::lies_about_blocks));
+        let parent_root = match node {
+            Some(node) => self.header_at(node, self.place_of(slot) - 1).root,
+            None => self.parent(slot, if conduct == Some(Conduct::OldParent) { 8 } else { 0 }),
+        };
+        // Several nodes build in the same instant.
+        let state_root = super::chain::root(now(), host() as u64 | u64::from(ignores_owner) << 32);
         let draft = Draft { fork, slot, proposer, randao_reveal, parent_root, state_root, payee, is_local };
         let (block, payload) = blocks::block(&draft);
         self.blocks.built.insert(block.block_root(), Built { parent_root, payee, is_local });

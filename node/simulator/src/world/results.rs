@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use types::beacon::{SingleAttestation, SyncCommitteeMessage};
 use types::{Root, Slot, ValidatorIndex};
 
+use super::beacon_nodes::FORK;
 use super::chain::root;
+use super::proposals::FIRST_RECIPIENT;
 use super::{World, now_ms};
 use crate::scenario::{Kind, SLOT_MS};
 
 /// The first time that the best version of a duty reached the chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcome {
-    /// Of an attestation, how many of source, target and head are right, in that order. Otherwise 1 for the right block.
+    /// Of an attestation, how many of source, target and head are right, in that order. Otherwise 1 for the right block, and 2 for a proposal that also pays the owner.
     pub worth: usize,
     /// How long before its deadline: that of aggregates, or for a block that of attestations.
     pub margin_ms: i64,
@@ -55,6 +57,9 @@ impl World {
             data.beacon_block_root == self.right_head(data.slot),
         ];
         let worth = parts.into_iter().take_while(|is_right| *is_right).count();
+        if data.source.root == root(data.source.epoch.0, FORK) {
+            self.other_sources.push(self.place_of(data.slot));
+        }
         self.record(Kind::Attestation, vote.attester_index, data.slot, worth);
     }
 
@@ -65,7 +70,8 @@ impl World {
 
     pub fn judge_block(&mut self, block: Root, proposer: ValidatorIndex, slot: Slot) {
         let parent = self.right_head(slot.saturating_sub(1));
-        let is_right = self.blocks.built.get(&block).is_some_and(|built| built.parent_root == parent);
-        self.record(Kind::Block, proposer, slot, is_right.into());
+        let built = self.blocks.built.get(&block).filter(|built| built.parent_root == parent);
+        let worth = built.map_or(0, |built| 1 + usize::from(built.payee == FIRST_RECIPIENT));
+        self.record(Kind::Block, proposer, slot, worth);
     }
 }
