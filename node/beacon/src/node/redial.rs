@@ -5,6 +5,7 @@
 //! The event streams are reopened only once the node is ready, so a node that syncs for hours keeps its own.
 
 use crate::node::Node;
+use crate::node::health::FAR_BEHIND;
 use crate::node::supervise::Supervision;
 use tokio::time::Instant;
 
@@ -50,5 +51,6 @@ fn is_troubled(supervision: &Supervision, node: &Node) -> bool {
     let health = node.health();
     let may_pass = health.is_awaited()
         || health.is_briefly_optimistic(std::time::Instant::now(), supervision.budgets.probe);
-    (is_unready && !may_pass) || health.was_on_other_branch
+    let has_stalled = health.sync.is_some_and(|sync| sync.distance > FAR_BEHIND);
+    (is_unready && !may_pass) || has_stalled || health.was_on_other_branch
 }

@@ -49,6 +49,11 @@ async fn an_optimistic_machine_is_left() {
 }
 
 #[tokio::test]
+async fn a_stalled_machine_is_left() {
+    is_followed_after(PATH_SYNCING, report(18, 1_000, &[])).await;
+}
+
+#[tokio::test]
 async fn a_machine_that_answers_errors_is_left() {
     is_followed_after(PATH_SYNCING, refusal(500, "broken")).await;
 }
