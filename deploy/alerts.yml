@@ -555,6 +555,16 @@ groups:
           code: relay_failing
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanrelayfailing'
 
+      - alert: CapstanBuildersMissing
+        expr: capstan_cause{code="builders_missing"} == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} lists no builder: from Gloas on its blocks lose the relays' bids"
+          description: "List your relays in proposals.builders, as the other operators of your committees do, and restart."
+          code: builders_missing
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbuildersmissing'
+
       - alert: CapstanFeeRecipientsRefused
         expr: >-
           capstan_beacon_node_fee_recipients_refused > 0
@@ -806,7 +816,7 @@ groups:
         expr: >-
           count_over_time(group without (fault, stops, urgency, is_obstacle, is_root) (capstan_cause{
             urgency="ticket", is_root="true",
-            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|other_branch|wrong_date|outdated)|relay_failing|fee_recipients_refused|fork_ahead",
+            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|wrong_date|outdated)|relay_failing|builders_missing|fee_recipients_refused|fork_ahead",
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause

@@ -166,6 +166,17 @@ tests:
           - { labels: '{alertname="CapstanRelayFailing", node="dead", severity="ticket"}', value: 1 }
           - { labels: '{alertname="CapstanFeeRecipientsRefused", node="denied", severity="ticket"}', value: 1 }
 
+  - name: a relay that Gloas takes away is one ticket
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="builders_missing", urgency="ticket", is_root="true"}', values: '1x40' }
+      - { series: 'capstan_cause{job="capstan", instance="mended", code="builders_missing", urgency="ticket", is_root="true"}', values: '1x20 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanBuildersMissing", instance="a", severity="ticket"}', value: 1 }
+
   - name: registrations that go through hide no failed attestations
     interval: 1m
     input_series:

@@ -36,5 +36,6 @@ pub mod slashings;
 pub mod tasks;
 pub mod traces;
 pub mod trial;
+pub mod unlisted_relays;
 pub mod view;
 pub mod wire;

@@ -31,6 +31,7 @@ use crate::operator_names::NamesFile;
 use crate::slashings::Slashings;
 use crate::tasks::accounting::Accounting;
 use crate::tasks::spare_clients::SpareClients;
+use crate::unlisted_relays::UnlistedRelays;
 
 /// The parts of a running node.
 pub struct RunningNode {
@@ -58,6 +59,8 @@ pub struct RunningNode {
     pub acknowledged: Arc<ArcSwap<BTreeSet<CommitteeId>>>,
     /// Per-owner builder settings.
     pub owner_rules: operator::RulesByOwner,
+    /// Whether Gloas costs this operator its relays.
+    pub unlisted_relays: UnlistedRelays,
     /// Free space where the databases are.
     pub disks: Disks,
     /// When the node started.

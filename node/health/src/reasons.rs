@@ -813,6 +813,13 @@ reasons! {
         says: ("{detail}"),
         remedy: "For MEV, connect it to mev-boost. See MEV.md.",
     }
+    /// Gloas is less than a week away or has begun, a relay has worked, and no builder is listed.
+    "builders_missing" BuildersMissing => {
+        is: Note, fault: ThisMachine, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("proposals.builders is empty: from Gloas on the beacon nodes' relay is not asked, so blocks lose its bids"),
+        remedy: "List your relays in proposals.builders, as the other operators do, and restart. See MEV.md.",
+    }
     /// A beacon node does not take the fee recipients.
     "fee_recipients_refused" FeeRecipientsRefused { detail: String } => {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,

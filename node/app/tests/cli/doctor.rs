@@ -1,6 +1,7 @@
 //! `capstan doctor` before the first start.
 
 use serde_json::Value;
+use test_support::beacon_node::Answer;
 
 use crate::node;
 use crate::run::{finding, place, place_with};
@@ -77,6 +78,31 @@ fn the_gas_limit_is_held_against_the_chains() {
             "{found}"
         );
     }
+}
+
+#[test]
+fn a_relay_that_gloas_would_take_away_is_a_warning_in_the_week_before() {
+    let is_warned = |days: u64, to_registrations: Answer, builders: &str| {
+        let place = place(&node::start_before_gloas(node::epoch_in(days * 86_400), to_registrations));
+        let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+        place.write("capstan.toml", &format!("{config}\n[proposals]\nbuilders = [{builders}]"), 0o600);
+        let ended = place.run(&["doctor", "--config", "capstan.toml", "--json"]);
+        let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+        assert_eq!(finding(&report, "forks")["grade"], "ok");
+        let is_warned = ended.stdout.contains("builders_missing");
+        assert!(!is_warned || finding(&report, "builders")["grade"] == "warning", "{report}");
+        is_warned
+    };
+    let no_relay = Answer::Json(500, r#"{"message":"External builder not configured"}"#.into());
+    std::thread::scope(|scope| {
+        let cases = [
+            scope.spawn(|| is_warned(6, Answer::ok(""), "")),
+            scope.spawn(|| is_warned(8, Answer::ok(""), "")),
+            scope.spawn(|| is_warned(6, Answer::ok(""), "'https://relay.example'")),
+            scope.spawn(|| is_warned(6, no_relay, "")),
+        ];
+        assert_eq!(cases.map(|case| case.join().unwrap()), [true, false, false, false]);
+    });
 }
 
 #[test]

@@ -48,6 +48,14 @@ pub fn start_with_dead_relay() -> String {
     beacon(PATH_REGISTER, Answer::Json(500, said.into()))
 }
 
+/// A synced beacon node that has Gloas from this epoch on, and answers registrations so.
+pub fn start_before_gloas(epoch: u64, to_registrations: Answer) -> String {
+    let node = background(FakeNode::start());
+    node.on(PATH_SPEC, test_support::beacon_node::changed(SPEC, "GLOAS_FORK_EPOCH", &epoch.to_string()));
+    node.on(PATH_REGISTER, to_registrations);
+    node.url
+}
+
 /// A beacon node that is catching up.
 pub fn start_syncing() -> String {
     beacon(PATH_SYNCING, report(18, 1_000, &["is_syncing"]))

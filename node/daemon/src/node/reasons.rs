@@ -1,5 +1,6 @@
 //! Collects the health reasons of all components. [`health`] decides which are obstacles, and their order.
 
+use common::time::unix_seconds;
 use health::{Code, Disk, Moment, Reason, Report, Role, judge};
 
 use super::{Known, RunningNode};
@@ -63,7 +64,12 @@ impl RunningNode {
         if self.stop.is_cancelled() {
             return vec![Reason::Stopping];
         }
-        let mut reasons = readiness::beacon_node_reasons(&self.beacon.status());
+        let beacon = self.beacon.status();
+        let mut reasons = readiness::beacon_node_reasons(&beacon);
+        if let Some(known) = known {
+            let relays: Vec<_> = beacon.nodes.iter().map(|node| node.relay.clone()).collect();
+            reasons.extend(self.unlisted_relays.reason(&relays, &known.clock.rules().beacon, unix_seconds()));
+        }
         let forks = self.beacon.fork_notices();
         // Each outdated beacon node already has a note.
         reasons.extend(

@@ -33,6 +33,7 @@ use crate::slashings::Slashings;
 use crate::tasks::remote_signer::ConfiguredSigner;
 use crate::tasks::{ceremonies, standby_group};
 use crate::traces::Receivers;
+use crate::unlisted_relays::{UnlistedRelays, lacks_builders};
 use crate::view::View;
 
 /// A node whose API is up, and the resources opened for the components that start later.
@@ -89,6 +90,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         lost_at_finality: 0.into(),
         acknowledged: Arc::new(ArcSwap::from_pointee(config.committees.acknowledged())),
         owner_rules: config.proposals.by_owner().into(),
+        unlisted_relays: UnlistedRelays::new(signs && lacks_builders(&config.proposals)),
         operator_names: ArcSwap::from_pointee(names),
         disks: Disks::watch(&config.data_dir)?,
         started: Instant::now(),

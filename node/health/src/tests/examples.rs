@@ -143,6 +143,7 @@ pub(super) fn example(code: Code) -> Reason {
         C::BeaconNodeNoEvents => R::BeaconNodeNoEvents { detail },
         C::RelayFailing => R::RelayFailing { detail },
         C::RelayMissing => R::RelayMissing { detail },
+        C::BuildersMissing => R::BuildersMissing,
         C::FeeRecipientsRefused => R::FeeRecipientsRefused { detail },
         C::SpareExecutionClientDown => R::SpareExecutionClientDown { name, why },
         C::ValidatorsNotRefreshed => R::ValidatorsNotRefreshed { why },

@@ -52,7 +52,7 @@ const OPTIONAL_PANELS = /signer|group|^Losses/i;
 /** The alerts that this network cannot give. deploy/tests/alerts.yml has them. */
 const WITHOUT_CAUSE = [
   // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences.
-  /^Capstan(Standby|Signer|Disk|Preferences)/,
+  /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing)/,
   // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
   /^CapstanRegistrationsFail$/,
   // The slashing pages in the place of the brake, and no key here runs twice for long.

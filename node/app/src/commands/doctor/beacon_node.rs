@@ -4,8 +4,10 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use beacon::{BeaconNodes, ClockOffset, Expectations, RelayState, Settings};
+use common::time::unix_seconds;
 use daemon::config::NodeConfig;
 use daemon::setup::beacon_settings;
+use daemon::unlisted_relays::{lacks_builders, near_gloas};
 use daemon::view::fork_reason;
 use futures::future::join_all;
 use health::{Code, Reason};
@@ -213,6 +215,9 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         let versions: Vec<_> = status.nodes.iter().filter_map(|node| node.version.as_deref()).collect();
         findings.extend(habits::check_gloas_clients(&versions));
     }
+    if lacks_builders(&config.proposals) {
+        findings.extend(check_unlisted_relays(&nodes).await?);
+    }
     findings.extend(status.nodes.iter().filter_map(|node| {
         let detail = format!("{}: {}", node.name, node.date_problem()?);
         let found = Grade::Warning.of(
@@ -227,6 +232,28 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         rules.slot_millis(),
     ));
     Ok(findings)
+}
+
+/// Whether Gloas costs an operator without `proposals.builders` its relays. Most beacon nodes show a relay
+/// only to real registrations, so one that may be there is a warning too.
+async fn check_unlisted_relays(nodes: &BeaconNodes) -> anyhow::Result<Option<Finding>> {
+    const ADVICE: &str = "list your relays in proposals.builders: see MEV.md, \"From Gloas on\"";
+    let now = unix_seconds();
+    let Some(start) = near_gloas(&*nodes.chain().await?, now) else { return Ok(None) };
+    if start <= now {
+        let detail = "none is listed, so bids come from the gossip network only";
+        return Ok(Some(Grade::Skipped.of("builders", detail, ADVICE)));
+    }
+    nodes.check_relays().await;
+    let relays: Vec<_> = nodes.status().nodes.into_iter().map(|node| node.relay).collect();
+    let detail = if relays.contains(&RelayState::Working) {
+        "none is listed, and Gloas is less than a week away: from then on the beacon nodes' relay is not asked"
+    } else if relays.iter().any(|relay| *relay != RelayState::None) {
+        "none is listed, and Gloas is less than a week away: if a beacon node has a relay, it is not asked from then on"
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(Grade::Warning.of("builders", detail, ADVICE).because(Reason::BuildersMissing)))
 }
 
 fn clock_finding(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
