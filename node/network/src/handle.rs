@@ -137,8 +137,8 @@ impl NetworkHandle {
         self.request_publication(messages, can_wait, false).await
     }
 
-    /// Like [`Self::publish_all`], but also sends messages that were published before, for the peers that have
-    /// connected since. The others drop them as duplicates, without a penalty.
+    /// Like [`Self::publish_all`], but also sends messages that were published before, for the peers that
+    /// have connected since. The others drop them as duplicates, without a penalty.
     pub async fn publish_again(&self, messages: Vec<(Topic, Bytes)>) -> Vec<Published> {
         self.request_publication(messages, true, true).await
     }

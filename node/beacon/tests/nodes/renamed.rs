@@ -9,7 +9,7 @@ use types::Slot;
 
 const ROOT: &str = "0x1111111111111111111111111111111111111111111111111111111111111111";
 /// Far more than following a name takes.
-const PATIENCE: Duration = Duration::from_secs(30);
+const MAX_WAIT: Duration = Duration::from_secs(30);
 
 async fn behind_a_name(node: &FakeNode) -> (Name, BeaconNodes) {
     let name = Name::of(&node.url).await;
@@ -29,7 +29,7 @@ async fn is_followed_after(path: &str, answer: Answer) {
 
     name.point_at(&new.url);
     old.on(path, answer);
-    timeout(PATIENCE, new.wait_for(PATH_EVENTS, 2)).await.expect("both streams follow the name");
+    timeout(MAX_WAIT, new.wait_for(PATH_EVENTS, 2)).await.expect("both streams follow the name");
     until("it is ready", async || nodes.status().is_ready()).await;
     until("the head is told", async || {
         new.offer_event(&head_event(700, ROOT));
@@ -79,7 +79,7 @@ async fn a_machine_that_is_synced_and_fails_calls_is_left() {
         nodes.finality().await.unwrap_err();
         !new.seen(PATH_EVENTS).is_empty()
     });
-    timeout(PATIENCE, followed).await.expect("the name is followed");
+    timeout(MAX_WAIT, followed).await.expect("the name is followed");
 }
 
 #[tokio::test]
@@ -94,6 +94,6 @@ async fn the_new_machines_chain_is_checked_before_it_is_ready() {
     old.on(PATH_SYNCING, report(18, 1_000, &["is_syncing"]));
     next_report(&old).await;
     name.point_at(&new.url);
-    timeout(PATIENCE, new.wait_for(PATH_SYNCING, 2)).await.expect("the name is followed");
+    timeout(MAX_WAIT, new.wait_for(PATH_SYNCING, 2)).await.expect("the name is followed");
     assert!(!nodes.status().is_ready());
 }

@@ -2,8 +2,8 @@
 //! dependent root changes.
 //!
 //! A restart repeats only the duties that had no quorum, since our message may never have left. Peers that
-//! have it ignore the copy. The duty journal on disk lists the finished duties, which are assumed to have used
-//! the current root.
+//! have it ignore the copy. The duty journal on disk lists the finished duties, which are assumed to have
+//! used the current root.
 //!
 //! **Bound**: the proposals of two epochs.
 

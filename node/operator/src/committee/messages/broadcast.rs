@@ -73,8 +73,8 @@ pub(crate) type SignedMessages = Vec<(DutyId, SignedSsvMessage)>;
 pub(crate) struct Broadcaster {
     committee: CommitteeId,
     context: Arc<Context>,
-    /// The messages of proposer preferences duties that failed to be signed or published, now or in an earlier
-    /// slot. They are taken in every slot.
+    /// The messages of proposer preferences duties that failed to be signed or published, now or in an
+    /// earlier slot. They are taken in every slot.
     unpublished: Arc<Mutex<Vec<OutgoingMsg>>>,
 }
 
