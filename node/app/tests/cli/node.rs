@@ -83,6 +83,11 @@ pub fn start_execution(chain_id: u64) -> String {
     execution(chain(0, 2), Script { chain_id, code: false, ..Script::plain() })
 }
 
+/// An execution client on this chain, with a contract that has no events.
+pub fn start_empty_contract(chain_id: u64) -> String {
+    execution(chain(0, 2), Script { chain_id, ..Script::plain() })
+}
+
 /// An execution client of the sample network with this [`chain`].
 pub fn start_chain(branch: u8, head: u64) -> String {
     execution(chain(branch, head), Script { unfinalized: 0, ..Script::plain() })

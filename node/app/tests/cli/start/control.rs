@@ -76,7 +76,7 @@ fn a_reload_changes_all_or_nothing() {
 
 #[test]
 fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
-    let place = place_with(&node::start(), &node::start_chain(0, 20));
+    let place = place_with(&node::start(), &node::start_empty_contract(5));
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
     let mut node = Node::start(&place);
     node.until("listening for P2P connections");

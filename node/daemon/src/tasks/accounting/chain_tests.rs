@@ -126,28 +126,25 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn earnings_grow_and_fall_with_a_withdrawal() {
-    let world = World::start(&[]);
-    for operator in &OPERATORS[..4] {
-        let key = operator.public_key().to_base64();
-        administer(&world, &call::operator::register(&key, U256::from(1_000_000_000), false).calldata).await;
-    }
-    administer(&world, &[&keccak256("setAccounting(bool)")[..4], &U256::ONE.to_be_bytes::<32>()].concat())
-        .await;
-    world.register(&world.split(&[1]).await).await;
+async fn earnings_are_read_once_an_epoch_and_outlast_a_failure() {
+    // The local contract pays operators nothing, so code that answers every call alike takes its place.
+    const RETURNS_7: &str = "0x600760005260206000f3";
+    const REVERTS: &str = "0x60006000fd";
+    let world = World::with_operators(4).await;
     let client = world.registry().await;
     let accounts = Accounting::default();
     let operator = OperatorId(1);
     assert_eq!(accounts.earnings(operator), None, "not read is not 0");
     let earned_in = async |round| {
         accounts.read_earnings(&client, operator, round).await;
-        accounts.earnings(operator).unwrap().1[0].units
+        let (_, amounts) = accounts.earnings(operator).unwrap();
+        amounts.iter().map(|money| (money.asset.name(), money.units.to::<u64>())).collect::<Vec<_>>()
     };
-    let first = earned_in(1).await;
-    world.anvil.rpc.call("anvil_mine", &json!(["0x10"]));
-    assert_eq!(earned_in(2).await, first, "once an epoch");
-    assert_eq!(earned_in(100).await, first + U256::from(16_000_000_000_u64));
-    administer(&world, &call::operator::withdraw_earnings(1, None).calldata).await;
-    assert_eq!(earned_in(200).await, U256::ZERO);
+    assert_eq!(earned_in(1).await, [("ETH", 0), ("SSV", 0)]);
+    world.anvil.rpc.call("anvil_setCode", &json!([CONTRACT, RETURNS_7]));
+    assert_eq!(earned_in(2).await, [("ETH", 0), ("SSV", 0)]);
+    assert_eq!(earned_in(100).await, [("ETH", 7), ("SSV", 7)]);
+    world.anvil.rpc.call("anvil_setCode", &json!([CONTRACT, REVERTS]));
+    assert_eq!(earned_in(200).await, [("ETH", 7), ("SSV", 7)]);
     assert_eq!(accounts.earnings(OperatorId(2)), None);
 }
