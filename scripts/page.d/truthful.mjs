@@ -33,6 +33,7 @@ async function oneVerdict({ page, open }) {
   await open(sample);
   await demandText(page, "#clusters-summary", /^4 clusters, 3 in need of attention\.$/);
   await demandText(page, "#operators-big", /^Check operators 101 and 102$/);
+  await demandText(page, '#committees-worst [data-level="watch"] h3', /^Check operators 101 \(North rack\) and 102$/);
   await demandText(page, "#working-big", /^All duties affected$/);
   await demandText(page, "#causes", /^Submit contributions failed: see capstan duty 7.*Stops: all duties.*As a result: no peer$/s);
 }

@@ -56,7 +56,7 @@ function ownerRows() {
     owners.set(one.owner, { validators: validators + one.validators, all: all + 1, weak: weak + +needsAttention(one) });
   }
   const sorted = [...owners].sort(([, a], [, b]) => b.weak - a.weak || b.validators - a.validators);
-  return sorted.map(([owner, { validators, all, weak }]) => ({ cells: [ownerLink(owner), count(validators), `${count(all)}${weak ? `, ${count(weak)} in need of attention` : ""}`], level: weak ? "watch" : "none" }));
+  return sorted.map(([owner, { validators, all, weak }]) => ({ cells: [ownerLink(owner), count(validators), weak ? `${count(weak)} of ${count(all)} in need of attention` : count(all)], level: weak ? "watch" : "none" }));
 }
 
 function showOwners() {

@@ -24,6 +24,8 @@ const who = ({ operator, own }) => (own ? `${operator} (you)` : nameOf(operator)
 /** @param {Committee} committee */
 export function committeeBlock(committee) {
   const { committee_id: id, state, owners, silent } = committee;
+  // a cause names an operator some slots before the committee's state changes
+  const named = state === "working" ? blamed(node.status).filter((operator) => committee.operators.some((one) => one.operator === operator)) : [];
   const members = committee.operators.map((one) => {
     const { level, words } = memberWords(committee, one);
     return item(level, make("span", {}, `Operator ${who(one)}`), make("span", {}, words));
@@ -32,8 +34,8 @@ export function committeeBlock(committee) {
   const owned = joined([...owners.slice(0, OWNERS).map(ownerLink), ...(owners.length > OWNERS ? [`${owners.length - OWNERS} more`] : [])], ", ");
   return make(
     "li",
-    { "data-level": levelOf(committee), "data-committee": id, "data-health": state },
-    heading(`${committee.acknowledged ? "Acknowledged. " : ""}${sentence(committee.summary)}`),
+    { "data-level": named.length ? "watch" : levelOf(committee), "data-committee": id, "data-health": state },
+    heading(`${committee.acknowledged ? "Acknowledged. " : ""}${named.length ? `Check ${operators(named)}` : sentence(committee.summary)}`),
     advice(others.length ? `Contact ${operators(others)}.` : ""),
     make("p", { class: "aside" }, plural(committee.registered_validators, "validator"), ...(owned.length ? [" of ", ...owned] : [])),
     aside(`committee ${short(id)}`),

@@ -53,7 +53,7 @@ function draw() {
   if (!opened) return;
   const { view } = opened;
   say("subject-title", view.title);
-  put("trail", joined([link({}, "Overview"), ...(view.trail?.() ?? [])], " › "));
+  put("trail", joined([link({}, "Overview"), ...((slotNow() && view.trail?.()) || [])], " › "));
   put("subject-head", slotNow() ? view.head() : [aside(node.status ? "Not known until the node knows its chain." : "")]);
   put("view-cards", slotNow() ? view.cards() : []);
 }
