@@ -40,6 +40,8 @@ pub(crate) struct Report {
     /// Slot of the last verified head. That block exists, so it counts even while the node is down.
     pub head: Option<Slot>,
     pub history: HeadHistory,
+    /// The head slot of a node that is syncing, and not optimistic. It sends no events, but has a branch.
+    pub syncing_head: Option<Slot>,
     /// Reachable, synced and not optimistic.
     pub is_serving: bool,
     /// The last call succeeded.
@@ -66,6 +68,8 @@ pub(crate) struct Belief {
     reports: Vec<Report>,
     /// For each node that is left out, its tie with a chosen one.
     left_out: Vec<Option<Tie>>,
+    /// Whether a node is left out only because it has not shown its branch since a start or reload.
+    is_unheard: Vec<bool>,
     agreement: usize,
     slots_per_epoch: u64,
     horizon: Slot,
@@ -111,7 +115,9 @@ impl Belief {
         }
         let head = chosen.iter().filter_map(|node| head_of(*node)).max();
         let left_out = nodes().map(|node| chosen.iter().find_map(|other| parting(node, *other))).collect();
-        Self { reports, left_out, agreement, slots_per_epoch, horizon, head }
+        let is_unheard =
+            nodes().map(|node| head_of(node).is_none() && !branches.has_compared(node)).collect();
+        Self { reports, left_out, is_unheard, agreement, slots_per_epoch, horizon, head }
     }
 
     /// The slot of the chosen head.
@@ -122,7 +128,9 @@ impl Belief {
     /// Compares a beacon node with the chosen chain up to `slot`. Later blocks may still be on their way.
     pub fn standing(&self, node: NodeId, slot: Slot) -> Standing {
         match self.serving_head(node) {
-            _ if self.is_other_branch(node) => Standing::OtherBranch,
+            _ if self.is_other_branch(node) && self.is_unheard.get(node.0) != Some(&true) => {
+                Standing::OtherBranch
+            }
             None => Standing::Unknown,
             head if head >= self.head.min(Some(slot)) => Standing::InStep,
             Some(_) => Standing::Behind,

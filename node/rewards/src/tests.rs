@@ -72,7 +72,8 @@ struct World {
 async fn connect(nodes: &[&FakeNode], agreement: usize) -> BeaconNodes {
     let budgets = Budgets::for_slot(Duration::from_secs(120));
     let urls = nodes.iter().map(|node| node.url.clone()).collect();
-    let settings = Settings { urls, budgets, agreement, spare_connections: 1, watches_relays: false };
+    let settings =
+        Settings { urls, budgets, agreement, spare_connections: 1, watches_relays: false, split_file: None };
     let anything =
         Expectations { preset: None, seconds_per_slot: None, chain_id: None, genesis_validators_root: None };
     BeaconNodes::connect(&settings, anything).await.unwrap().0

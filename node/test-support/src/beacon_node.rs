@@ -173,6 +173,13 @@ impl FakeNode {
         self.then(path, [answer]);
     }
 
+    /// Names a head that all such nodes share, so that a client takes them to be on one chain.
+    pub fn share_head(&self) {
+        let header = serde_json::json!({ "message": { "slot": "1" } });
+        let data = serde_json::json!({ "root": format!("0x{}", "5a".repeat(32)), "header": header });
+        self.on("/eth/v1/beacon/headers/head", Answer::ok(&serde_json::json!({ "data": data }).to_string()));
+    }
+
     /// Answer this path with each of these in turn; the last one stays.
     pub fn then(&self, path: &str, answers: impl IntoIterator<Item = Answer>) {
         self.script().answers.insert(path.into(), answers.into_iter().collect());

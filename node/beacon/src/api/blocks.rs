@@ -217,7 +217,7 @@ impl BeaconNodes {
         let (equals, fee_recipient) = (best.len(), request.fee_recipient);
         let mut all: Vec<_> =
             best.into_iter().chain(worse).map(|(node, built)| (offer(&node, &built), built)).collect();
-        sort_by_worth(all.get_mut(..equals)?);
+        sort_by_worth(all.get_mut(..equals)?, fee_recipient);
         let (offers, built): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         // The caller reports on the chosen block.
         for offer in offers.iter().skip(1).filter(|offer| offer.has_wrong_fee_recipient(fee_recipient)) {

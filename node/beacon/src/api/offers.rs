@@ -181,7 +181,7 @@ impl BlockOffer {
 }
 
 /// Sorts blocks on equally good parents, best first. Ties keep their existing order.
-pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)]) {
+pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)], fee_recipient: Option<Address>) {
     let all = || offers.iter().map(|(offer, _)| offer);
     // A block that skips its parent's payload gets two slots' fees. No block shows whether it does, so the
     // first is the baseline.
@@ -202,7 +202,7 @@ pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)]) {
         let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
         let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
         let value = payload.saturating_add(consensus.saturating_mul(NEUTRAL_BOOST));
-        (is_apart(offer.facts), choice, Reverse(value))
+        (is_apart(offer.facts), offer.has_wrong_fee_recipient(fee_recipient), choice, Reverse(value))
     });
 }
 
@@ -255,7 +255,7 @@ mod tests {
 
     fn place_of_best<const N: usize>(offers: [BlockOffer; N]) -> usize {
         let mut offers: Vec<_> = offers.into_iter().zip(0..).collect();
-        sort_by_worth(&mut offers);
+        sort_by_worth(&mut offers, Some(OWNER));
         offers[0].1
     }
 
@@ -306,16 +306,14 @@ mod tests {
     }
 
     #[test]
-    fn a_local_payload_and_a_bid_must_name_the_owner() {
+    fn no_value_makes_up_for_another_recipient() {
         let changed = |mut offer: BlockOffer, change: fn(&mut PayloadFacts)| {
             change(&mut offer.facts);
             offer
         };
         let elsewhere = changed(local(1_000), |facts| facts.fee_recipient = Some(Address::ZERO));
-        assert!(elsewhere.has_wrong_fee_recipient(Some(OWNER)));
+        assert_eq!(best(100, [elsewhere, local(1)]), 1);
         let bid = changed(builders(1_000), |facts| facts.is_builders = Some(true));
-        assert!(bid.has_wrong_fee_recipient(Some(OWNER)));
-        assert!(!local(1).has_wrong_fee_recipient(Some(OWNER)));
-        assert!(!builders(1).has_wrong_fee_recipient(Some(OWNER)), "a relay's block pays in a transaction");
+        assert_eq!(best(100, [bid, local(1)]), 1, "a bid names the proposer's recipient");
     }
 }

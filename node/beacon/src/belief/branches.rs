@@ -19,6 +19,8 @@ pub(crate) enum Finding {
     Shared(Slot),
     /// The older head is a single block that the other chain left out.
     Orphan,
+    /// The other node stores no blocks as old as the older head: it was synced from a later checkpoint.
+    TooOld,
     /// The lead has a single block of its own, which leaves out a block of the spare's.
     Skips,
     /// The spare lacks this block and the lead's head, which comes after it.
@@ -76,16 +78,24 @@ impl Branches {
         self.relation(pair).tie
     }
 
-    /// Whether these heads call for a comparison. While the lead stands still, a spare that has passed its
-    /// head is compared again only when it gives new checkpoints.
+    /// Whether these heads call for a comparison. While the older one stands still, the nodes are compared
+    /// again only when the spare gives new checkpoints.
     pub(super) fn is_due(&self, pair: Pair, lead: Block, spare: Block) -> bool {
         let Relation { tie, compared } = self.relation(pair);
-        compared != Some((lead, spare)) && !(tie == Tie::Together && self.has_passed(pair, lead))
+        let Some((former_lead, former_spare)) = compared else { return true };
+        let lead_stands = lead == former_lead && lead.slot < former_spare.slot;
+        let spare_stands = spare == former_spare && spare.slot < former_lead.slot;
+        compared != Some((lead, spare)) && !(tie == Tie::Together && (lead_stands || spare_stands))
     }
 
     /// Whether the spare was at or past this head of the lead when they were last compared.
     pub(super) fn has_passed(&self, pair: Pair, lead: Block) -> bool {
         self.relation(pair).compared.is_some_and(|(head, spare)| head == lead && spare.slot >= head.slot)
+    }
+
+    /// Whether a node was ever compared with one before it.
+    pub(super) fn has_compared(&self, spare: NodeId) -> bool {
+        self.pairs.iter().any(|(pair, relation)| pair.spare == spare && relation.compared.is_some())
     }
 
     /// Records what a comparison of these heads has found. A block from before a split does not end it: a
@@ -98,7 +108,7 @@ impl Branches {
             (Finding::Shared(slot), Tie::Split(block)) if slot >= block.slot => Tie::Together,
             (_, Tie::Split(block)) => Tie::Split(block),
             (Finding::Skips, _) => Tie::Skips,
-            (Finding::Shared(_) | Finding::Orphan, _) => Tie::Together,
+            (Finding::Shared(_) | Finding::Orphan | Finding::TooOld, _) => Tie::Together,
         };
     }
 

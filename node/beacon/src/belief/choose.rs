@@ -100,6 +100,7 @@ where
     let mut requests = 0_usize;
     // Each node is asked again at most once: Prysm repeats its first answer of a slot.
     let mut watched = Vec::new();
+    let mut caught_up = Vec::new();
     for node in nodes.iter().copied().skip(at_once) {
         if let Some(slot) = question.lacked_by(node) {
             watched.push(node);
@@ -124,7 +125,9 @@ where
             failover_at = Instant::now() + failover_delay;
         }
         let mut working = open.iter().copied().filter(|node| !unasked.contains(node));
+        let is_coming = |node: &NodeId| !caught_up.contains(node) && question.is_nearly_there(*node);
         match best {
+            Some((Grade::PaysAnother(_), _)) if !is_last_resort && watched.iter().any(is_coming) => {}
             _ if requests == 0 => break,
             Some((grade, true)) if question.is_settled_by(grade) => break,
             Some((Grade::Stale(slot), _)) if open.iter().all(|node| question.reach(*node) <= slot) => break,
@@ -158,6 +161,7 @@ where
                 watched.retain(|other| *other != node);
             }
             Ok(Some((node, None))) => {
+                caught_up.push(node);
                 if !is_good {
                     unasked.retain(|other| *other != node);
                     open.retain(|other| *other != node);

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use types::Slot;
 use types::beacon::AttestationData;
 
-/// A node that has no block in so many slots may not store that part of the chain, and proves nothing.
+/// A node that has no block in so many slots is taken not to store that part of the chain.
 const LONGEST_GAP: u64 = 32;
 
 /// A request failed.
@@ -31,7 +31,7 @@ pub(crate) trait Chains {
     /// The block that a node's chain has in this slot.
     async fn block_at(&self, node: NodeId, slot: Slot) -> Result<Option<Block>, NoAnswer>;
 
-    /// Adds a node's head to its history, if that is verified and the node serves headers.
+    /// Adds a node's head to its history. Fails too if that is not verified.
     async fn read_head(&self, node: NodeId) -> Result<(), NoAnswer>;
 }
 
@@ -40,7 +40,7 @@ struct Side<'a> {
     node: NodeId,
     head: Block,
     history: &'a HeadHistory,
-    is_serving: bool,
+    is_up: bool,
 }
 
 impl Belief {
@@ -48,14 +48,26 @@ impl Belief {
     fn side(&self, node: NodeId) -> Option<Side<'_>> {
         let report = self.reports.get(node.0)?;
         let head = report.history.newest().filter(|head| head.slot <= self.horizon)?;
-        Some(Side { node, head, history: &report.history, is_serving: report.is_serving })
+        let is_up = report.is_serving || report.syncing_head.is_some();
+        Some(Side { node, head, history: &report.history, is_up })
     }
 
     /// Whether a node reports a head that its history lacks. A report may be a slot old.
     fn has_untold_head(&self, node: NodeId) -> bool {
-        let Some(report) = self.reports.get(node.0).filter(|report| report.is_serving) else { return false };
-        let heads = report.head.zip(report.history.newest());
-        heads.is_none_or(|(reported, known)| reported > known.slot || reported.next() < known.slot)
+        let Some(report) = self.reports.get(node.0) else { return false };
+        let Some(reported) = report.head.filter(|_| report.is_serving).or(report.syncing_head) else {
+            return false;
+        };
+        report.history.newest().is_none_or(|known| reported > known.slot || reported.next() < known.slot)
+    }
+
+    /// Whether a working node has gone on from the last head that we know. It may have left that chain.
+    fn has_moved_on(&self, node: NodeId) -> bool {
+        self.is_serving(node)
+            && self
+                .reports
+                .get(node.0)
+                .is_some_and(|report| report.head > report.history.newest().map(|known| known.slot))
     }
 
     /// The first node before `spare` that has a say in the choice of the branch.
@@ -65,13 +77,13 @@ impl Belief {
     }
 }
 
-/// Compares all pairs whose heads have changed. A head that has no event after `patience` is read.
-pub(crate) async fn review(chains: &impl Chains, patience: Duration) {
+/// Compares all pairs whose heads have changed. A head that has no event after `event_delay` is read.
+pub(crate) async fn review(chains: &impl Chains, event_delay: Duration) {
     let mut belief = chains.belief();
     let count = belief.reports.len();
     let nodes = || (0..count).map(NodeId);
     if count > 1 && nodes().any(|node| belief.has_untold_head(node)) {
-        sleep(patience).await;
+        sleep(event_delay).await;
         belief = chains.belief();
         let untold = nodes().filter(|node| belief.has_untold_head(*node));
         join_all(untold.map(|node| chains.read_head(node))).await;
@@ -88,7 +100,8 @@ pub(crate) async fn review(chains: &impl Chains, patience: Duration) {
 
 async fn review_pair(chains: &impl Chains, belief: &Belief, pair: Pair) {
     let is_due = |(lead, spare): &(Side<'_>, Side<'_>)| {
-        chains.with_branches(|branches| branches.is_due(pair, lead.head, spare.head))
+        let are_known = !belief.has_moved_on(pair.lead) && !belief.has_moved_on(pair.spare);
+        are_known && chains.with_branches(|branches| branches.is_due(pair, lead.head, spare.head))
     };
     let finding = match belief.side(pair.lead).zip(belief.side(pair.spare)).filter(is_due) {
         Some((lead, spare)) => settle(chains, &lead, &spare).await,
@@ -134,22 +147,25 @@ pub(crate) async fn confirm(chains: &impl Chains, node: NodeId, data: &Attestati
 
 /// Compares the lead with the chain that gave `data`, and records the result.
 async fn could_compare(chains: &impl Chains, belief: &Belief, pair: Pair, data: &AttestationData) -> bool {
-    if belief.side(pair.lead).is_none() && chains.read_head(pair.lead).await.is_err() {
-        return !chains.belief().is_serving(pair.lead);
+    if belief.side(pair.lead).is_some_and(|lead| lead.head.root == data.beacon_block_root) {
+        return true;
     }
+    let is_unknown = belief.has_moved_on(pair.lead) && chains.read_head(pair.lead).await.is_err();
     let has_told = belief.side(pair.spare).is_some_and(|spare| spare.head.root == data.beacon_block_root);
     let belief = chains.belief();
-    let lead = belief.side(pair.lead).filter(|lead| lead.head.root != data.beacon_block_root);
-    let Some(lead) = lead else { return true };
-    if !has_told {
-        let _unknown = chains.read_head(pair.spare).await;
+    if is_unknown && belief.is_serving(pair.lead) {
+        return false;
+    }
+    let Some(lead) = belief.side(pair.lead) else { return true };
+    if !has_told && chains.read_head(pair.spare).await.is_err() {
+        return false;
     }
     let belief = chains.belief();
     let Some(spare) = belief.side(pair.spare) else { return false };
     if settle(chains, &lead, &spare).await.is_some() {
         return true;
     }
-    // A spare that was synced from a checkpoint no longer has the head on which the lead once died.
+    // A failed request does not undo what an earlier one has shown of a lead that stands still.
     chains.with_branches(|branches| branches.has_passed(pair, lead.head))
 }
 
@@ -172,14 +188,16 @@ async fn compare(chains: &impl Chains, lead: &Side<'_>, spare: &Side<'_>) -> Res
     let is_spare_older = spare.head.slot < lead.head.slot;
     let older = if is_spare_older { spare } else { lead };
     let newer = if is_spare_older { lead } else { spare };
-    if has(chains, newer, older.head).await? {
-        return Ok(Finding::Shared(older.head.slot));
+    match last_until(chains, newer, older.head.slot).await? {
+        None => return Ok(Finding::TooOld),
+        Some(block) if block == older.head => return Ok(Finding::Shared(block.slot)),
+        Some(_) => {}
     }
     if is_spare_older && has(chains, lead, parent(chains, spare).await?).await? {
         return Ok(Finding::Orphan);
     }
     let parent = parent(chains, lead).await?;
-    if last_until(chains, spare, lead.head.slot.saturating_sub(1)).await? == parent {
+    if last_until(chains, spare, lead.head.slot.saturating_sub(1)).await? == Some(parent) {
         return Ok(Finding::Orphan);
     }
     Ok(if has(chains, spare, parent).await? { Finding::Skips } else { Finding::Split(parent) })
@@ -188,26 +206,26 @@ async fn compare(chains: &impl Chains, lead: &Side<'_>, spare: &Side<'_>) -> Res
 /// The block before a node's head. If the node cannot be asked, that is the head that it had before.
 async fn parent(chains: &impl Chains, side: &Side<'_>) -> Result<Block, NoAnswer> {
     let slot = side.head.slot.saturating_sub(1);
-    let asked = if side.is_serving { last_until(chains, side, slot).await.ok() } else { None };
+    let asked = if side.is_up { last_until(chains, side, slot).await.ok().flatten() } else { None };
     asked.or_else(|| side.history.last_until(slot)).ok_or(NoAnswer)
 }
 
 async fn has(chains: &impl Chains, side: &Side<'_>, block: Block) -> Result<bool, NoAnswer> {
-    Ok(last_until(chains, side, block.slot).await? == block)
+    Ok(last_until(chains, side, block.slot).await? == Some(block))
 }
 
-/// A node's newest block up to `slot`. "No block in this slot" alone is also what a node says that lacks old
-/// blocks, or the endpoint.
-async fn last_until(chains: &impl Chains, side: &Side<'_>, slot: Slot) -> Result<Block, NoAnswer> {
+/// A node's newest block up to `slot`; `None` if it has none so old. "No block in this slot" alone is also what
+/// a node says that lacks old blocks, or the endpoint.
+async fn last_until(chains: &impl Chains, side: &Side<'_>, slot: Slot) -> Result<Option<Block>, NoAnswer> {
     let last = slot.min(side.head.slot).get();
     for slot in (last.saturating_sub(LONGEST_GAP)..=last).rev() {
         if let Some(block) = chains.block_at(side.node, Slot(slot)).await? {
-            return Ok(block);
+            return Ok(Some(block));
         }
         // Without the endpoint it does not name its head either.
-        if slot == last && chains.block_at(side.node, side.head.slot).await?.is_none() {
-            break;
+        if slot == last {
+            chains.block_at(side.node, side.head.slot).await?.ok_or(NoAnswer)?;
         }
     }
-    Err(NoAnswer)
+    Ok(None)
 }

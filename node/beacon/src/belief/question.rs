@@ -9,6 +9,9 @@ use types::{Epoch, Root, Slot};
 /// Slots that a beacon node may lag without being ranked lower for a plain read.
 const READ_SLACK: u64 = 4;
 
+/// A node whose head is at most so many slots older than a block's parent may get that parent any moment.
+const NEARLY_THERE: u64 = 2;
+
 /// Attestation data on an older head will do from 1/6 of a slot (2 s of 12 s) before aggregates are due, as
 /// another attempt could miss those.
 const LAST_CHANCE_SLOT_DIVISOR: u32 = 6;
@@ -249,6 +252,11 @@ impl Question {
     pub(super) fn lacked_by(&self, node: NodeId) -> Option<Slot> {
         let reach = self.reach(node).filter(|_| self.opening != Opening::Best && !self.takes_any)?;
         self.needed().filter(|needed| reach < *needed)
+    }
+
+    /// Whether a node that lacks the block may well get it in time.
+    pub(super) fn is_nearly_there(&self, node: NodeId) -> bool {
+        self.reach(node).map(|head| head.saturating_add(NEARLY_THERE)) >= self.needed()
     }
 
     /// The newest slot a node's response should reflect.

@@ -32,7 +32,7 @@ fn node(slots: impl IntoIterator<Item = u64>) -> Report {
         });
     }
     let head = history.newest().map(|head| head.slot);
-    Report { head, history, is_serving: true, is_reliable: true, has_kept_up: true }
+    Report { head, history, syncing_head: None, is_serving: true, is_reliable: true, has_kept_up: true }
 }
 
 fn down(report: Report) -> Report {
@@ -232,6 +232,25 @@ async fn a_node_that_gets_the_parent_is_asked_for_a_block_at_once_while_the_othe
     let nodes = vec![NodeId(0), NodeId(1)];
     let outcome = choose(&question, nodes, Duration::from_secs(2), ask, catch_up, |_, _| false).await;
     assert_eq!((outcome.accepted[0].value, start.elapsed().as_millis()), (0, 400));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_block_that_pays_another_waits_for_a_node_that_only_lacks_the_parent() {
+    for (head, builder, waited) in [(98, 0, 1_300), (70, 1, 200)] {
+        let both = belief([node([head]), node([99])]);
+        let question = Question::block(both, Slot(100), Some(Slot(99)), Duration::from_secs(1), LAST_RESORT);
+        let start = Instant::now();
+        let has_parent_at = start + Duration::from_millis(1_200);
+        let ask = |NodeId(place)| async move {
+            let parent = if place == 1 || Instant::now() >= has_parent_at { 99 } else { head };
+            sleep(Duration::from_millis(100)).await;
+            Ok::<_, ()>((Basis { pays_another: place == 1, ..on(parent) }, place))
+        };
+        let catch_up = |_, _| tokio::time::sleep_until(has_parent_at);
+        let nodes = vec![NodeId(0), NodeId(1)];
+        let outcome = choose(&question, nodes, Duration::from_secs(2), ask, catch_up, |_, _| false).await;
+        assert_eq!((outcome.accepted[0].value, start.elapsed().as_millis()), (builder, waited));
+    }
 }
 
 #[tokio::test(start_paused = true)]

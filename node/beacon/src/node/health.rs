@@ -161,6 +161,7 @@ impl Health {
         Report {
             head: self.verified_head().or_else(|| Some(self.history.newest()?.slot)),
             history: self.history.clone(),
+            syncing_head: self.head_slot.filter(|_| self.is_syncing() && !self.is_optimistic()),
             is_serving: self.verified_head().is_some(),
             is_reliable: self.is_reliable(),
             has_kept_up: self.has_kept_up(now, keep_up),

@@ -13,6 +13,10 @@ use tokio::time::Instant;
 /// shows a failing duty call only once in an epoch.
 const REMEMBERED_PROBES: u32 = 64;
 
+/// A node that works, but has stalled or left our branch, is redialled after this many probe intervals. On a
+/// thin chain every node looks stalled.
+const WORKING_PROBES: u32 = 8;
+
 /// What a node's supervisor remembers between health checks.
 #[derive(Debug, Default)]
 pub(crate) struct Redial {
@@ -31,7 +35,9 @@ impl Redial {
         }
         let probe = supervision.budgets.probe;
         let recent = self.troubled_at.filter(|at| at.elapsed() < probe.saturating_mul(REMEMBERED_PROBES));
-        let is_redialled = recent.is_some_and(|at| at.elapsed() >= probe) && node.http.redial();
+        let is_working = supervision.why_not_ready(node).is_none();
+        let pause = if is_working { probe.saturating_mul(WORKING_PROBES) } else { probe };
+        let is_redialled = recent.is_some_and(|at| at.elapsed() >= pause) && node.http.redial();
         self.troubled_at = recent.filter(|_| !is_redialled).or_else(|| Some(Instant::now()));
         self.has_old_streams |= is_redialled;
         is_redialled

@@ -45,7 +45,8 @@ impl LiveChains<'_> {
     async fn header(&self, node: NodeId, block: impl Display) -> Result<Option<Header>, NoAnswer> {
         let node = self.members.nodes.get(node.0).filter(|node| !node.health().is_lost()).ok_or(NoAnswer)?;
         let request = heads::request(block).optional_if(true);
-        match node.ask(Call::Header, &request, self.deadline, heads::read_header).await {
+        let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.of(Call::Header).total);
+        match node.ask(Call::Header, &request, deadline, heads::read_header).await {
             Ok(header) => Ok(Some(header)),
             Err(error) if error.is_final() => Ok(None),
             Err(_) => Err(NoAnswer),
@@ -72,14 +73,17 @@ impl Chains for LiveChains<'_> {
         let node = self.members.nodes.get(id.0).ok_or(NoAnswer)?;
         let before = node.health().history.newest();
         let Some(Header { root: Some(root), slot, optimistic, .. }) = self.header(id, "head").await? else {
-            return Ok(());
+            return Err(NoAnswer);
         };
         self.supervision.heads.note(root, slot);
         let is_verified = optimistic != Some(true)
             || matches!(self.supervision.verdicts.of(root), Validity::Verified | Validity::AwaitsPayload(_));
+        if !is_verified {
+            return Err(NoAnswer);
+        }
         let mut health = node.health();
         // An event that came meanwhile is newer.
-        if is_verified && health.history.newest() == before {
+        if health.history.newest() == before {
             health.history.push(Block { slot, root });
         }
         Ok(())
@@ -97,7 +101,8 @@ pub(crate) async fn watch_branches(
     loop {
         supervision.heads_changed.notified().await;
         let members = Arc::clone(&sets.borrow().members);
-        let deadline = Instant::now() + budget.total;
+        // A node that hangs on its head leaves the others time for their comparison.
+        let deadline = Instant::now() + budget.total.saturating_mul(2);
         review(&LiveChains { members: &members, supervision: &supervision, deadline }, budget.patience).await;
         // Logs what has changed.
         members.belief(&supervision, None);

@@ -26,7 +26,8 @@ const UNCONFIRMED: &str = "branch not confirmed: this beacon node is not used un
 
 /// Why none of a node's responses is used, with advice.
 pub(crate) fn why_left_out(belief: &Belief, node: NodeId) -> Option<&'static str> {
-    belief.is_other_branch(node).then(|| if belief.is_unconfirmed(node) { UNCONFIRMED } else { OTHER_BRANCH })
+    (belief.standing(node, Slot(0)) == Standing::OtherBranch)
+        .then(|| if belief.is_unconfirmed(node) { UNCONFIRMED } else { OTHER_BRANCH })
 }
 
 /// The status of all beacon nodes, in the order in which they would be asked; unusable ones last.

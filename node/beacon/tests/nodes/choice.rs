@@ -26,6 +26,7 @@ fn on_another_chain(head: u8) -> AttestationData {
 async fn serving(data: AttestationData) -> FakeNode {
     let node = FakeNode::start().await;
     node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+    node.share_head();
     node
 }
 

@@ -86,6 +86,8 @@ async fn the_newer_head_of_an_optimistic_node_is_not_voted_for_nor_waited_for() 
 async fn a_head_that_neither_event_nor_report_has_told_of_yet_is_confirmed_first() {
     for serves_headers in [true, false] {
         let (racing, sound) = (at(17, NEW, &[]).await, at(17, OLD, &[]).await);
+        racing.share_head();
+        sound.share_head();
         let nodes = connect(&[&racing, &sound]).await;
         if serves_headers {
             racing.on(&path(NEW), header(NEW, 18, true));

@@ -8,6 +8,7 @@ use types::{
 };
 
 async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
+    nodes.iter().for_each(|node| node.share_head());
     BeaconNodes::connect(&settings(nodes), ANYTHING).await.unwrap().0
 }
 

@@ -47,6 +47,7 @@ async fn start_with(heads: &[(u8, u64)], adjust: impl Fn(&mut Settings)) -> (Vec
         node.on(BLOCKS, block(branch));
         node.on(PROPOSERS, proposers(branch, branch));
         node.on(PATH_SYNCING, report(head, 0, &[]));
+        node.share_head();
         all.push(node);
     }
     let mut settings = settings(&Vec::from_iter(&all));

@@ -128,7 +128,10 @@ async fn pair(first: Chain, spare: Chain) -> (FakeNode, FakeNode, BeaconNodes) {
     let first = node_on(first).await;
     let spare = node_on(spare).await;
     let nodes = connect(&probing(&[&first, &spare])).await;
-    voter(&nodes).await;
+    for node in [&first, &spare] {
+        node.wait_for(&format!("{HEADERS}head"), 1).await;
+        next_report(node).await;
+    }
     (first, spare, nodes)
 }
 
@@ -153,6 +156,71 @@ async fn a_spare_that_cannot_show_its_chain_gives_no_new_source_and_is_named() {
     assert!(nodes.status().notes()[0].text.contains("branch not confirmed"));
     follow(&spare, chain([15, 20, 21]));
     until_in_step(&nodes, &spare).await;
+}
+
+#[tokio::test]
+async fn a_head_from_before_the_split_confirms_nothing() {
+    for silent in 0..2 {
+        let (first, spare, nodes) = pair(chain([]), chain([])).await;
+        let both = [&first, &spare];
+        for (place, blocks) in [valid(), invalid()].into_iter().enumerate() {
+            both[place].set_down(true);
+            follow(both[place], blocks);
+        }
+        both[silent].on(HEADERS, refusal(403, "not in your plan"));
+        both.iter().for_each(|node| node.set_down(false));
+        next_report(&first).await;
+        next_report(&spare).await;
+        for _ in 0..2 {
+            assert_ne!(voter(&nodes).await, Some(spare.url.clone()), "{silent}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_first_node_that_shows_no_head_but_is_up_is_not_passed_over() {
+    let first = node_on(valid()).await;
+    let spare = node_on(invalid()).await;
+    first.on(HEADERS, refusal(403, "not in your plan"));
+    let nodes = connect(&probing(&[&first, &spare])).await;
+    assert_ne!(voter(&nodes).await, Some(spare.url.clone()));
+    first.set_down(true);
+    until_in_step(&nodes, &spare).await;
+}
+
+#[tokio::test]
+async fn a_first_node_that_is_syncing_has_a_say() {
+    let first = node_on(valid()).await;
+    let spare = node_on(invalid()).await;
+    first.on(PATH_SYNCING, report(20, 180, &["is_syncing"]));
+    let nodes = connect(&probing(&[&first, &spare])).await;
+    tokio::time::timeout(Duration::from_secs(20), until_left_out(&nodes, &spare)).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_spare_that_was_synced_from_a_later_checkpoint_replaces_a_dead_node() {
+    let (first, _, nodes) = pair(valid(), valid()).await;
+    stop(&nodes, &first).await;
+    let fresh = node_on((100..=200).collect()).await;
+    reload(&nodes, &[&first, &fresh]).await;
+    assert_eq!(voter(&nodes).await, Some(fresh.url.clone()));
+    next_report(&fresh).await;
+    next_report(&fresh).await;
+    assert!(fresh.seen(HEADERS).len() < 60, "it is not searched again and again");
+}
+
+#[tokio::test]
+async fn a_spare_that_is_down_is_not_said_to_be_on_another_branch() {
+    let (first, spare, nodes) = pair(valid(), invalid()).await;
+    until_left_out(&nodes, &spare).await;
+    let dead = node_on(invalid()).await;
+    dead.set_down(true);
+    reload(&nodes, &[&first, &spare, &dead]).await;
+    assert_eq!(standing(&nodes, &dead), Standing::Unknown);
+    first.set_down(true);
+    dead.set_down(false);
+    until_left_out(&nodes, &dead).await;
+    assert_eq!(voter(&nodes).await, None);
 }
 
 #[tokio::test]

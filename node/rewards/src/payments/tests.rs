@@ -297,7 +297,14 @@ impl DutyClock for Quiet {
 pub(crate) async fn connect(node: &FakeNode) -> BeaconNodes {
     let budgets = Budgets::for_slot(Duration::from_secs(120));
     let urls = vec![node.url.clone()];
-    let settings = Settings { urls, budgets, agreement: 1, spare_connections: 1, watches_relays: false };
+    let settings = Settings {
+        urls,
+        budgets,
+        agreement: 1,
+        spare_connections: 1,
+        watches_relays: false,
+        split_file: None,
+    };
     let anything =
         Expectations { preset: None, seconds_per_slot: None, chain_id: None, genesis_validators_root: None };
     BeaconNodes::connect(&settings, anything).await.unwrap().0
