@@ -11,7 +11,7 @@ groups:
           label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(
             capstan_cause{urgency="page", is_root="true"},
             "part", "$1", "fault", "(.*)"),
-            "part", "$1", "code", "(disk_full|history_failed|journal_failed|subnet_deaf|validator_slashed|slashing_brake|second_signer)"),
+            "part", "$1", "code", "(disk_full|history_failed|journal_failed|subnet_deaf|validator_slashed|slashing_brake|second_signer|beacon_node_other_branch)"),
             "part", "registry", "code", "registry_too_old|chain_halted|no_new_blocks"),
             "part", "clock", "code", "clock_.*|silent_until"),
             "part", "peers", "code", "no_peers|duplicate_check_inconclusive"),
@@ -177,7 +177,7 @@ groups:
         expr: >-
           capstan:paging_part{
             part!~"disk_full|history_failed|journal_failed|clock|execution_client|beacon_node|registry|signer|peers|subnet_deaf",
-            part!~"standby|committee|validator_slashed|slashing_brake|second_signer"
+            part!~"standby|committee|validator_slashed|slashing_brake|second_signer|beacon_node_other_branch"
           }
           or capstan:paging_part{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
           or capstan:paging_part{part="committee"} and on (instance, job) capstan_cause{code="no_committee_works", is_obstacle="true"}
@@ -455,6 +455,16 @@ groups:
           description: "The oracles' next report may liquidate it. Its owner has to deposit into it now."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanliquidationahead'
 
+      - alert: CapstanBeaconNodeOtherBranch
+        expr: capstan_beacon_node_standing{state="other_branch"} == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} follows another branch of the chain"
+          description: "Duties stay with the first node in beacon.urls. Find out which branch is valid."
+          code: beacon_node_other_branch
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeotherbranch'
+
       - alert: CapstanClusterLiquidated
         expr: capstan_clusters_liquidated > 0 and on (instance, job) capstan_observer == 1
         for: 2m
@@ -502,16 +512,6 @@ groups:
           description: "Its execution client is offline or syncing: fix that."
           code: beacon_node_optimistic
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeoptimistic'
-
-      - alert: CapstanBeaconNodeOtherBranch
-        expr: capstan_beacon_node_standing{state="other_branch"} == 1
-        for: 2m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} follows another branch of the chain"
-          description: "Duties stay with the first node in beacon.urls. Find out which branch is valid."
-          code: beacon_node_other_branch
-          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeotherbranch'
 
       - alert: CapstanBeaconNodeBehind
         expr: avg_over_time(capstan_beacon_node_standing{state="behind"}[10m]) > 0.5

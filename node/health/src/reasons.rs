@@ -766,7 +766,7 @@ reasons! {
     }
     /// The beacon nodes follow different branches of the chain. Duties stay with the first of beacon.urls.
     "beacon_node_other_branch" BeaconNodeOtherBranch { detail: String } => {
-        is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        is: Note, fault: BeaconNode, stops: Nothing, urgency: Page, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
         remedy: "Find out which branch is valid, and list a node of that branch first in beacon.urls. See BEACON-NODES.md.",
