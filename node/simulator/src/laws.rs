@@ -11,6 +11,7 @@ use crate::injection::{self, Injection};
 use crate::invariants::Invariant;
 use crate::scenario::{BeaconNode, Kind, SLOT_MS, Scenario, VALIDATORS, epoch_of};
 use crate::search::Search;
+use crate::world::beacon_nodes::OWN_BLOCK_LEAD_MS;
 use crate::world::results::Outcome;
 use crate::{fixture, history};
 
@@ -96,6 +97,12 @@ fn is_current(node: &BeaconNode, slot: i64) -> bool {
         && !touches(&node.down_ms, slot..slot + 1)
 }
 
+/// Whether the block of a slot in which the committee proposes reaches a node only after the attestations are due.
+fn lacks_own_block(day: &Scenario, node: &BeaconNode, slot: i64) -> bool {
+    node.lag_ms > OWN_BLOCK_LEAD_MS
+        && day.duties.iter().any(|duty| duty.kind == Kind::Block && duty.slot.cast_signed() == slot)
+}
+
 /// `place` is that of the added node. `results` are those without and with it, if the duty has both.
 fn outside_rewards(
     more: &Scenario,
@@ -110,10 +117,13 @@ fn outside_rewards(
     let is_only_delayed = results.is_some_and(|(before, after)| {
         before.worth == after.worth && before.margin_ms - after.margin_ms <= BEST_BLOCK_WAIT_MS + JITTER_MS
     });
+    let is_unfit = |node: &BeaconNode| {
+        if kind == Kind::Block { node.pays_stranger } else { lacks_own_block(more, node, slot) }
+    };
     // An orphan is a node's head until the next slot's block comes.
     if all().filter_map(|node| node.orphan_at).any(|orphan| (orphan..=orphan + 1).contains(&slot)) {
         Some(Outside::TwoChains)
-    } else if !all().any(|node| is_current(node, slot) && !(kind == Kind::Block && node.pays_stranger)) {
+    } else if !all().any(|node| is_current(node, slot) && !is_unfit(node)) {
         Some(Outside::NoCurrentNode)
     } else {
         (kind == Kind::Block && is_only_delayed && is_slower()).then_some(Outside::BestBlockAwaited)

@@ -17,6 +17,8 @@ pub const FORK: u64 = 4;
 const ORPHAN: u64 = 6;
 /// Marks a checkpoint or a shuffling that rests on an older block than the chain's.
 const OUTDATED: u64 = 5;
+/// A block that the committee proposes comes so long before attestations are due.
+pub const OWN_BLOCK_LEAD_MS: u64 = 100;
 /// The client remembers the slots of so many blocks.
 const REMEMBERED: i64 = 128;
 
@@ -37,7 +39,7 @@ impl World {
         let is_ours =
             scenario.duties.iter().any(|duty| duty.kind == Kind::Block && duty.slot.cast_signed() == slot);
         let due = self.rules.network.votes_due_millis(self.rules.forks_at(scenario.any_slot(slot)).beacon);
-        let into_slot = if is_ours { due - 100 } else { scenario.head_ms };
+        let into_slot = if is_ours { due - OWN_BLOCK_LEAD_MS } else { scenario.head_ms };
         slot * SLOT_MS.cast_signed() + (into_slot + node.lag_ms).cast_signed()
     }
 
@@ -151,6 +153,7 @@ impl World {
             Report {
                 head: head.map(|head| head.slot),
                 history,
+                syncing_head: None,
                 is_serving: is_up,
                 is_reliable: is_up,
                 has_kept_up: true,

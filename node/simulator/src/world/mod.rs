@@ -2,7 +2,7 @@
 //!
 //! A thread has one world. No task of the product runs while it is borrowed.
 
-mod beacon_nodes;
+pub mod beacon_nodes;
 pub mod blocks;
 pub mod builders;
 pub mod chain;

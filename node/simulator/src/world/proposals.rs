@@ -19,7 +19,7 @@ use crate::scenario::{BeaconNode, Conduct, Fault, Kind, Scenario, VALIDATORS};
 pub const FIRST_RECIPIENT: Address = Address::repeat_byte(0xa1);
 /// The one that the owner changes to.
 pub const NEW_RECIPIENT: Address = Address::repeat_byte(0xa2);
-const STRANGER: Address = Address::repeat_byte(0xee);
+pub const STRANGER: Address = Address::repeat_byte(0xee);
 
 /// All of it is lost when the beacon node is restarted or replaced.
 pub struct Memory {

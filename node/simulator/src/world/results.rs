@@ -7,14 +7,14 @@ use types::{Root, Slot, ValidatorIndex};
 
 use super::beacon_nodes::FORK;
 use super::chain::root;
-use super::proposals::FIRST_RECIPIENT;
+use super::proposals::STRANGER;
 use super::{World, now_ms};
 use crate::scenario::{Kind, SLOT_MS};
 
 /// The first time that the best version of a duty reached the chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcome {
-    /// Of an attestation, how many of source, target and head are right, in that order. Otherwise 1 for the right block, and 2 for a proposal that also pays the owner.
+    /// Of an attestation, how many of source, target and head are right, in that order. Otherwise 1 for the right block, and 2 for a proposal that also pays no stranger.
     pub worth: usize,
     /// How long before its deadline: that of aggregates, or for a block that of attestations.
     pub margin_ms: i64,
@@ -71,7 +71,7 @@ impl World {
     pub fn judge_block(&mut self, block: Root, proposer: ValidatorIndex, slot: Slot) {
         let parent = self.right_head(slot.saturating_sub(1));
         let built = self.blocks.built.get(&block).filter(|built| built.parent_root == parent);
-        let worth = built.map_or(0, |built| 1 + usize::from(built.payee == FIRST_RECIPIENT));
+        let worth = built.map_or(0, |built| 1 + usize::from(built.payee != STRANGER));
         self.record(Kind::Block, proposer, slot, worth);
     }
 }
