@@ -177,7 +177,10 @@ impl FakeNode {
     pub fn share_head(&self) {
         let header = serde_json::json!({ "message": { "slot": "1" } });
         let data = serde_json::json!({ "root": format!("0x{}", "5a".repeat(32)), "header": header });
-        self.on("/eth/v1/beacon/headers/head", Answer::ok(&serde_json::json!({ "data": data }).to_string()));
+        let answer = Answer::ok(&serde_json::json!({ "data": data }).to_string());
+        for name in ["head", "1"] {
+            self.on(&format!("/eth/v1/beacon/headers/{name}"), answer.clone());
+        }
     }
 
     /// Answer this path with each of these in turn; the last one stays.

@@ -214,8 +214,8 @@ async fn has(chains: &impl Chains, side: &Side<'_>, block: Block) -> Result<bool
     Ok(last_until(chains, side, block.slot).await? == Some(block))
 }
 
-/// A node's newest block up to `slot`; `None` if it has none so old. "No block in this slot" alone is also what
-/// a node says that lacks old blocks, or the endpoint.
+/// A node's newest block up to `slot`; `None` if it has none so old. "No block in this slot" alone is also
+/// what a node says that lacks old blocks, or the endpoint.
 async fn last_until(chains: &impl Chains, side: &Side<'_>, slot: Slot) -> Result<Option<Block>, NoAnswer> {
     let last = slot.min(side.head.slot).get();
     for slot in (last.saturating_sub(LONGEST_GAP)..=last).rev() {

@@ -134,7 +134,7 @@ impl Members {
             match (was_apart, why) {
                 (false, Some(why)) => tracing::warn!(node = %node.name, "{why}"),
                 (true, None) => {
-                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again")
+                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again");
                 }
                 (true, Some(_)) | (false, None) => {}
             }

@@ -83,6 +83,7 @@ async fn a_head_that_an_event_told_of_needs_no_further_question() {
 async fn a_head_of_the_slot_ends_the_wait_for_a_silent_node() {
     let (silent, good) = (FakeNode::start().await, serving(data(2)).await);
     silent.on(PATH_DATA, Answer::Never);
+    silent.share_head();
     let nodes = connect(&settings(&[&silent, &good])).await;
     let mut events = nodes.subscribe();
     good.wait_for(PATH_EVENTS, 1).await;
@@ -97,6 +98,7 @@ async fn a_head_of_the_slot_ends_the_wait_for_a_silent_node() {
 async fn a_silent_node_is_waited_for_until_the_soft_deadline_and_no_longer() {
     let (silent, good) = (FakeNode::start().await, serving(data(2)).await);
     silent.on(PATH_DATA, Answer::Never);
+    silent.share_head();
     let mut settings = settings(&[&silent, &good]);
     settings.budgets.choice = Duration::from_millis(20);
     let nodes = connect(&settings).await;

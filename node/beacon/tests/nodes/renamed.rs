@@ -29,7 +29,8 @@ async fn is_followed_after(path: &str, answer: Answer) {
 
     name.point_at(&new.url);
     old.on(path, answer);
-    timeout(MAX_WAIT, new.wait_for(PATH_EVENTS, 2)).await.expect("both streams follow the name");
+    // Both streams follow the name.
+    timeout(MAX_WAIT, new.wait_for(PATH_EVENTS, 2)).await.unwrap();
     until("it is ready", async || nodes.status().is_ready()).await;
     until("the head is told", async || {
         new.offer_event(&head_event(700, ROOT));
