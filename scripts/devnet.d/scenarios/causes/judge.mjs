@@ -22,8 +22,10 @@ const PARTIES = {
 };
 /** It tells of duties of earlier epochs, so it may come after any cause has gone, and stay into the next round. */
 const LATE = "duties_not_included";
+/** A reactivated validator is watched until this operator sees its committee sign for it, which the faults of later rounds can put off. */
+const WATCHED = "doppelganger_newcomers";
 /** What passes by itself, and what does not say whose fault it is. */
-const NOBODY = ["starting", "connecting", "seeking_peers", "preparing", "stopping", "duplicate_check", "sitting_out", "registry_syncing", "recovering", "duties_unknown", "duties_failing", "duties_held_up", "no_committee_works", LATE];
+const NOBODY = ["starting", "connecting", "seeking_peers", "preparing", "stopping", "duplicate_check", "sitting_out", "registry_syncing", "recovering", "duties_unknown", "duties_failing", "duties_held_up", "no_committee_works", LATE, WATCHED];
 const NO_FAULT = ["nobody", "not_known"];
 /** An alert that is not wanted has had its time after so many slots. */
 const QUIET_SLOTS = 8;
