@@ -25,6 +25,8 @@ import { claimStatus } from "./status.mjs";
 /** @import { AnyFault } from "../../network/stand-in.mjs" */
 
 const [FUNDED, LIQUIDATED] = STATUSES.clusters;
+/** The operator with a doppelganger check at its start. */
+const WATCHER = 2;
 
 /**
  * Under today's rules, which the published dashboard is made for. One validator has stake that no oracle reports.
@@ -34,7 +36,7 @@ export const MONITORING = {
   ...STATUSES,
   name: "monitoring",
   forks: { fulu: 0 },
-  doppelganger: [2],
+  doppelganger: [WATCHER],
   asksBuilder: true,
   etherOf: (validator) => (validator === LIQUIDATED.first ? 64 : 32),
 };
@@ -53,6 +55,8 @@ const OPTIONAL_PANELS = /signer|group|^Losses/i;
 const WITHOUT_CAUSE = [
   // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences.
   /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing)/,
+  // An operator's beacon nodes are proxies of one node, so they have the same blocks.
+  /^CapstanBeaconNode(OtherBranch|Behind)$/,
   // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
   /^CapstanRegistrationsFail$/,
   // The slashing pages in the place of the brake, and no key here runs twice for long.
@@ -165,7 +169,9 @@ class Run {
     net.report.section("all is well");
     await prometheus.ready();
     await net.reach(36);
-    const firing = (await prometheus.firing()).map(({ alertname, instance }) => `${alertname} of ${instance}`);
+    // It has sat out one of these epochs for its doppelganger check, and the Explorer would count that too.
+    const earned = `CapstanScoreLow of ${WATCHER}`;
+    const firing = (await prometheus.firing()).map(({ alertname, instance }) => `${alertname} of ${instance}`).filter((one) => one !== earned);
     net.report.check("no alert fires", firing.length === 0, firing.join(", ") || `${prometheus.alerts.length} rules`);
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first: 16, last: 27 }, outcome: "submitted" });
     await claimStatus(net, 6, "that it is ready without validators", { note: /^no validator is assigned to this operator/ });
