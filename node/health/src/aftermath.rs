@@ -20,6 +20,10 @@ impl Aftermath {
             self.0 = Some((cause, now.next()));
             return None;
         }
+        // While the execution client is still away, the registry may grow too old between two looks.
+        if reasons.iter().any(|reason| reason.code().explains(Code::RegistryTooOld)) {
+            self.0 = self.0.map(|(after, until)| (after, if until == now { now.next() } else { until }));
+        }
         // A clock that was ahead must not excuse future failures.
         self.0 = self.0.map(|(after, until)| (after, if until > now.next() { now } else { until }));
         let (after, until) = self.0?;

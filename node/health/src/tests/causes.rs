@@ -127,6 +127,10 @@ fn failures_that_outlast_their_cause_are_no_new_one_until_a_later_attestation_fa
     assert_eq!(look(failed(71), 90), [Recovering], "it may have ended just after that slot's attestation");
     assert_eq!(look(failed(72), 90), [DutiesFailing, OthersHoldUpDuties]);
 
+    look(vec![example(ExecutionUnavailable), example(BeaconOptimistic)], 103);
+    look(vec![example(ExecutionUnavailable)], 104);
+    assert_eq!(look(failed(105), 106), [Recovering], "its execution client came back last");
+
     assert_eq!(look(vec![example(ClockOff)], 9_000), [ClockOff]);
     assert_eq!(look(Vec::new(), 100), []);
     assert_eq!(look(failed(101), 102), [DutiesFailing, OthersHoldUpDuties], "the clock was set back");
