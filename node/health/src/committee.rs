@@ -178,7 +178,15 @@ impl Evidence {
         };
         let signed = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         let spare = (state != State::Unknown).then(|| signed(present.len()).saturating_sub(signed(quorum)));
-        Health { state, present, silent, spare, since }
+        let absent = self.absent_from_last_duty(present.keys().copied().filter(|one| Some(*one) != own), now);
+        Health { state, present, silent, absent, spare, since }
+    }
+
+    /// Those of `others` that sent nothing for the last duty that one of them did. For this slot's duty,
+    /// messages may still come.
+    fn absent_from_last_duty(&self, others: impl Iterator<Item = OperatorId>, now: Slot) -> Vec<OperatorId> {
+        let last = self.heard.values().max().map(|newest| now.saturating_sub(1).min(*newest));
+        others.filter(|other| self.heard.get(other).copied() < last).collect()
     }
 
     /// The first undecided attestation's slot, if there are too many. A quorum must have been heard to the
@@ -203,6 +211,8 @@ pub struct Health {
     /// Silent operators, each with the first duty that it missed. Empty while this node may be missing
     /// messages.
     pub silent: BTreeMap<OperatorId, Slot>,
+    /// Participating operators that missed the last duty, and do not count as silent yet.
+    pub absent: Vec<OperatorId>,
     /// Participating operators beyond the quorum, if known.
     pub spare: Option<i64>,
     /// Slot of a silent operator's last message or first undecided duty.

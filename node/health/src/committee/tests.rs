@@ -40,6 +40,13 @@ fn the_state_the_spare_operators_and_the_silent_ones_agree() {
 }
 
 #[test]
+fn an_operator_that_missed_the_last_duty_is_absent_before_it_is_silent() {
+    assert_eq!(at(&evidence([20, 20, 14]), 20).absent, [OperatorId(4)]);
+    assert_eq!(at(&evidence([20, 19, 19]), 20).absent, [], "their messages may still come");
+    assert_eq!(at(&evidence([20, 20, 12]), 20).absent, [], "it is silent");
+}
+
+#[test]
 fn an_operator_is_back_since_its_first_word_whenever_the_verdict_is_made() {
     let mut back = evidence([20, 20, 5]);
     [19, 20, 18].into_iter().for_each(|slot| back.hear(OperatorId(4), Slot(slot)));
