@@ -10,6 +10,17 @@ use super::Accounting;
 pub(super) struct Earnings {
     due: u64,
     read: Option<(OperatorId, u64, Vec<Money>)>,
+    has_failed: bool,
+}
+
+impl Earnings {
+    /// A reading outlasts one failure. After the second it is too old to be shown as current.
+    fn update(&mut self, read: Option<(OperatorId, u64, Vec<Money>)>) {
+        let had_failed = std::mem::replace(&mut self.has_failed, read.is_none());
+        if read.is_some() || had_failed {
+            self.read = read;
+        }
+    }
 }
 
 impl Accounting {
@@ -19,16 +30,16 @@ impl Accounting {
         read.filter(|(of, ..)| *of == operator).map(|(_, block, amounts)| (block, amounts))
     }
 
-    /// Reads the earnings once an epoch. After a failure, the last reading stands.
+    /// Reads the earnings once an epoch.
     pub(super) async fn read_earnings(&self, client: &chain::Registry, operator: OperatorId, round: u64) {
         if round < self.earnings.lock().due {
             return;
         }
         self.earnings.lock().due = round.saturating_add(client.rules.slots_per_epoch());
-        match fetch(client, operator).await {
-            Ok((block, amounts)) => self.earnings.lock().read = Some((operator, block, amounts)),
-            Err(error) => tracing::debug!(%error, "the operator's earnings could not be read"),
-        }
+        let read = fetch(client, operator).await;
+        let read =
+            read.inspect_err(|error| tracing::debug!(%error, "the operator's earnings could not be read"));
+        self.earnings.lock().update(read.ok().map(|(block, amounts)| (operator, block, amounts)));
     }
 }
 
@@ -39,4 +50,19 @@ async fn fetch(client: &chain::Registry, operator: OperatorId) -> Result<(u64, V
         amounts.push(client.earnings(operator, *asset).await?);
     }
     Ok((block, amounts))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reading_is_forgotten_after_two_failures_in_a_row() {
+        let mut earnings = Earnings::default();
+        let blocks = [Some(1), None, Some(3), None, None, Some(6)].map(|block| {
+            earnings.update(block.map(|block| (OperatorId(1), block, Vec::new())));
+            earnings.read.as_ref().map(|(_, block, _)| *block)
+        });
+        assert_eq!(blocks, [Some(1), Some(1), Some(3), Some(3), None, Some(6)]);
+    }
 }
