@@ -96,6 +96,8 @@ export interface Inclusion {
   role: string;
   included: number;
   missed: number;
+  unchecked?: number;
+  unconfirmed?: boolean;
   validators: number[];
 }
 

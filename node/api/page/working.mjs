@@ -24,8 +24,14 @@ export function failureBlock({ reason, count: times, slots }) {
 }
 
 /** @param {Inclusion} inclusion */
-const inclusionRow = ({ role, included, missed, validators }) =>
-  tableRow([`${sentence(roleWords(role))}s in the chain`, `${count(included)} of ${count(included + missed)}`], validators.length ? "bad" : "none");
+function inclusionRow({ role, included, missed, unchecked, unconfirmed, validators }) {
+  const parts = [
+    included + missed ? `${count(included)} of ${count(included + missed)}` : "",
+    unchecked ? `${count(unchecked)} not checked` : "",
+    unconfirmed && !validators.length ? "some not known yet" : "",
+  ];
+  return tableRow([`${sentence(roleWords(role))}s in the chain`, parts.filter(Boolean).join(", ")], validators.length ? "bad" : "none");
+}
 
 /** An outage must not vanish with the four epochs of the card. */
 function lastLossRow() {

@@ -56,6 +56,9 @@ pub struct Cluster {
     pub problems: Vec<String>,
     /// The number of validators.
     pub validators: usize,
+    /// How many of them are behind the cause `duties_not_included`.
+    #[serde(default)]
+    pub not_included: usize,
     /// Whether the cluster is liquidated.
     pub liquidated: bool,
     /// The order in which the node serves the cluster: `established`, `unproven` (new or failing) or `last`

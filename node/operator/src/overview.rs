@@ -341,6 +341,12 @@ impl Overview {
         self.signing.as_ref().map(|context| context.signer.disabled_shares()).unwrap_or_default()
     }
 
+    /// Returns what the chain did with the recently submitted duties of each role.
+    #[must_use]
+    pub fn recent_inclusion(&self) -> Arc<[RoleInclusion]> {
+        self.ledger.recent_inclusion()
+    }
+
     /// Returns the status of each validator assigned to this operator, ordered by public key. Validators
     /// removed since the node started come last.
     #[must_use]

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 pub enum Condition {
     /// It is ready, its committees are judged, and no cause needs a person.
     Well,
-    /// It is ready and no cause needs a person, but its duties have not begun, or a committee is not judged
-    /// yet.
+    /// It is ready and no cause needs a person, but its duties have not begun, a committee is not judged
+    /// yet, or the duties of a role are `unconfirmed`.
     #[default]
     NotKnown,
     /// It is ready, and a cause has the urgency `ticket` or `page`.
@@ -28,6 +28,12 @@ pub struct Inclusion {
     pub included: u64,
     /// Duties that reached no block.
     pub missed: u64,
+    /// Duties for which the node could not look into every block, as when its beacon nodes give none.
+    #[serde(default)]
+    pub unchecked: u64,
+    /// Whether a committee or validator has submitted duties of which none is known to be in a block.
+    #[serde(default)]
+    pub unconfirmed: bool,
     /// The first 16 validators behind the cause `duties_not_included`; empty if the role does not have it.
     pub validators: Vec<u64>,
 }

@@ -60,6 +60,12 @@ fn problems(cluster: &Cluster) -> Vec<String> {
     if let Some(problem) = &cluster.problem {
         found.push(format!("cannot read the cluster's funds: {problem}"));
     }
+    if cluster.not_included > 0 {
+        found.push(format!(
+            "submitted duties of {} reach no block",
+            plural(cluster.not_included, "validator")
+        ));
+    }
     if let Some(committee) = &cluster.committee {
         let state = committee.health();
         if state.is_failing() || state == State::NeedsEveryone {
@@ -108,6 +114,12 @@ mod tests {
             (Cluster { committee: None, ..well() }, true, Well, ""),
             (Cluster { committee: None, ..well() }, false, NotKnown, ""),
             (Cluster { balance: None, ..well() }, false, NotKnown, ""),
+            (
+                Cluster { not_included: 1, ..well() },
+                false,
+                NeedsAttention,
+                "submitted duties of 1 validator reach no block",
+            ),
             (funded("unknown", false), false, NotKnown, ""),
             (funded("no_quorum", false), false, NeedsAttention, "it is no_quorum"),
             (funded("never_decides", true), false, Acknowledged, "it is never_decides (acknowledged)"),

@@ -10,11 +10,13 @@ use health::{Code, Report, Urgency};
 pub(super) fn of(report: &Report, status: &operator::Status, is_standing_by: bool) -> Condition {
     let is_unjudged = count_committees(&status.committees).contains_key(State::Unknown.name());
     let is_unlisted = status.own_validators > 0 && status.committees.iter().next().is_none();
+    let is_unconfirmed = status.inclusion.iter().any(|role| role.is_unconfirmed);
+    let is_open = is_unjudged || is_unlisted || is_unconfirmed || report.has(Code::DuplicateCheck);
     if !report.is_ready() {
         Condition::NotReady
     } else if report.causes.iter().any(|cause| cause.code.urgency() > Urgency::None) {
         Condition::NeedsAttention
-    } else if !is_standing_by && (is_unjudged || is_unlisted || report.has(Code::DuplicateCheck)) {
+    } else if !is_standing_by && is_open {
         Condition::NotKnown
     } else {
         Condition::Well
@@ -75,5 +77,20 @@ pub(crate) mod tests {
             let report = judge(Vec::from_iter(reason), Role::Operator);
             assert_eq!(of(&report, &status, false), expected, "{states:?}");
         }
+    }
+
+    #[test]
+    fn a_node_is_not_well_while_the_chain_has_confirmed_none_of_a_seats_duties() {
+        let role = operator::RoleInclusion {
+            role: journal::DutyRole::SyncCommittee,
+            included: 0,
+            missed: 0,
+            unchecked: 21,
+            validators: Vec::new(),
+            is_unconfirmed: true,
+        };
+        let committees = Arc::new(committees(&[State::Working]));
+        let status = operator::Status { committees, inclusion: [role].into(), ..operator::Status::default() };
+        assert_eq!(of(&judge(Vec::new(), Role::Operator), &status, false), Condition::NotKnown);
     }
 }

@@ -1,6 +1,6 @@
 //! Validators, clusters and operators of the contract, in the API's form.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::{Cluster, DeclaredFee, OnChain, Operator, RegisteredValidator, Validator};
@@ -8,7 +8,7 @@ use api_client::GWEI_PER_ETHER;
 use operator::Overview;
 use registry::{Problem, RegistryStatus, ValidatorRow};
 use staking::chain::Money;
-use types::{CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
+use types::{Address, CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
 
 use super::{exits, hex};
 use crate::node::Known;
@@ -58,6 +58,7 @@ impl Known {
 
     pub(super) fn clusters(&self, overview: Option<&Overview>) -> Vec<Cluster> {
         let set = self.registry.set();
+        let not_included = overview.map(|overview| self.count_not_included(overview)).unwrap_or_default();
         let describe = |state: ClusterState| {
             let ClusterState { owner, membership, account, .. } = state;
             let (block, funds) = account.funds.unzip();
@@ -79,6 +80,7 @@ impl Known {
                 committee_id: committee.to_string(),
                 rank: rank.map(|rank| rank.name().to_owned()),
                 validators: membership.validators,
+                not_included: not_included.get(&(owner, committee)).copied().unwrap_or_default(),
                 liquidated: membership.liquidated,
                 asset: funds.map(|funds| funds.asset.name().to_owned()),
                 balance: funds.map(|funds| funds.balance.to_string()),
@@ -97,6 +99,26 @@ impl Known {
             }
         };
         self.cluster_states(&set).map(describe).collect()
+    }
+
+    /// For each cluster, its validators whose submitted duties keep missing the chain.
+    fn count_not_included(&self, overview: &Overview) -> BTreeMap<(Address, CommitteeId), usize> {
+        let roles = overview.recent_inclusion();
+        let indices: BTreeSet<_> = roles.iter().flat_map(|role| &role.validators).collect();
+        let mut counts = BTreeMap::<_, usize>::new();
+        if indices.is_empty() {
+            return counts;
+        }
+        let validators = overview.validators().into_iter();
+        let failing = validators.filter(|one| one.index.is_some_and(|index| indices.contains(&index)));
+        let committees: BTreeMap<_, _> = failing.map(|one| (one.public_key, one.committee)).collect();
+        for row in self.accounting.rows(&self.registry.set(), &self.selection) {
+            if let Some(committee) = committees.get(&row.key) {
+                let count = counts.entry((row.owner, *committee)).or_default();
+                *count = count.saturating_add(1);
+            }
+        }
+        counts
     }
 
     pub(super) fn earnings(&self) -> Option<api::Earnings> {

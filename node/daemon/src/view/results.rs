@@ -21,6 +21,8 @@ pub(super) fn inclusion(role: &operator::RoleInclusion) -> api::Inclusion {
         role: role.role.name().to_owned(),
         included: role.included,
         missed: role.missed,
+        unchecked: role.unchecked,
+        unconfirmed: role.is_unconfirmed,
         validators: role.validators.iter().take(LISTED_VALIDATORS).map(|index| index.get()).collect(),
     }
 }

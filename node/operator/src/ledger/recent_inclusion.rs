@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use duty::Warning;
 use health::Reason;
 use journal::{DutyRecord, DutyRole, Outcome};
 use types::{CommitteeId, Slot, ValidatorIndex};
@@ -49,8 +50,13 @@ pub struct RoleInclusion {
     pub included: u64,
     /// Duties that reached no block.
     pub missed: u64,
+    /// Duties for which the node could not look into every block.
+    pub unchecked: u64,
     /// The validators whose misses are more than bad luck, ascending.
     pub validators: Vec<ValidatorIndex>,
+    /// Whether a committee or validator has submitted duties of which none is known to be in a block, as
+    /// after a start. Having no cause then says nothing.
+    pub is_unconfirmed: bool,
 }
 
 impl RoleInclusion {
@@ -72,36 +78,61 @@ impl RoleInclusion {
 struct Tally {
     included: u64,
     missed: u64,
+    unchecked: u64,
     missing: BTreeSet<ValidatorIndex>,
+    /// Whether a duty is in a block, judged or not.
+    has_included: bool,
+    /// Whether a duty is neither in a block nor judged yet.
+    has_pending: bool,
+}
+
+impl Tally {
+    fn add(&mut self, record: &DutyRecord, is_judged: bool) {
+        self.has_included |= record.included.is_some();
+        if !is_judged {
+            self.has_pending |= record.included.is_none();
+        } else if record.included.is_some() {
+            self.included = self.included.saturating_add(1);
+        } else if record.reached_no_block() {
+            self.missed = self.missed.saturating_add(1);
+            self.missing.insert(record.validator_index);
+        } else if record.warnings.iter().any(|name| name == Warning::NotChecked.name()) {
+            self.unchecked = self.unchecked.saturating_add(1);
+        }
+    }
 }
 
 impl Rule {
-    /// Returns `None` if no record tells of this role.
-    fn judge<'a>(&self, records: impl Iterator<Item = &'a DutyRecord>) -> Option<RoleInclusion> {
+    /// Judges the records up to the slot `last`. Returns `None` if no record tells of this role.
+    fn judge<'a>(&self, records: impl Iterator<Item = &'a DutyRecord>, last: Slot) -> Option<RoleInclusion> {
         let mut tallies = BTreeMap::<(CommitteeId, Option<ValidatorIndex>), Tally>::new();
         for record in
             records.filter(|record| record.role == self.role && record.outcome == Outcome::Submitted)
         {
             // A validator attests too seldom to be judged alone.
             let validator = (self.role != DutyRole::Attester).then_some(record.validator_index);
-            let tally = tallies.entry((record.committee_id, validator)).or_default();
-            if record.included.is_some() {
-                tally.included = tally.included.saturating_add(1);
-            } else if record.reached_no_block() {
-                tally.missed = tally.missed.saturating_add(1);
-                tally.missing.insert(record.validator_index);
-            }
+            tallies.entry((record.committee_id, validator)).or_default().add(record, record.slot <= last);
         }
         let included = tallies.values().map(|tally| tally.included).sum();
         let missed = tallies.values().map(|tally| tally.missed).sum();
+        let unchecked = tallies.values().map(|tally| tally.unchecked).sum();
+        let is_unconfirmed = tallies.values().any(|tally| self.is_unconfirmed(tally));
         let failing = tallies.into_values().filter(|tally| self.is_failing(tally));
         let validators = Vec::from_iter(failing.flat_map(|tally| tally.missing).collect::<BTreeSet<_>>());
-        (included > 0 || missed > 0).then_some(RoleInclusion {
+        (included > 0 || missed > 0 || unchecked > 0 || is_unconfirmed).then_some(RoleInclusion {
             role: self.role,
             included,
             missed,
+            unchecked,
             validators,
+            is_unconfirmed,
         })
+    }
+
+    fn is_unconfirmed(&self, tally: &Tally) -> bool {
+        // A single block or exit is always on its way for a moment.
+        let is_awaited = tally.has_pending && self.least_missed.is_some();
+        !tally.has_included && (is_awaited || tally.missed > 0 || tally.unchecked > 0)
     }
 
     fn is_failing(&self, tally: &Tally) -> bool {
@@ -119,8 +150,8 @@ impl Ledger {
             let last = if rule.role == DutyRole::Proposer { now } else { finalized };
             let epoch = last.get().checked_div(slots_per_epoch).unwrap_or(0);
             let first = Slot(epoch.saturating_sub(rule.epochs).saturating_mul(slots_per_epoch));
-            let entries = inner.slots.range(first..=last).flat_map(|(_, entries)| entries);
-            roles.extend(rule.judge(entries.map(|entry| &entry.record)));
+            let entries = inner.slots.range(first..=now).flat_map(|(_, entries)| entries);
+            roles.extend(rule.judge(entries.map(|entry| &entry.record), last));
         }
         inner.inclusion = roles.into();
     }
@@ -135,7 +166,7 @@ impl Ledger {
 mod tests {
     use std::ops::Range;
 
-    use duty::{DutyEnd, Warning};
+    use duty::DutyEnd;
     use journal::Inclusion;
     use types::BeaconRole::{Attester, Proposer, SyncCommittee, VoluntaryExit};
     use types::{BeaconRole, Epoch, Root};
@@ -199,5 +230,23 @@ mod tests {
         assert_eq!(causes(&ledger, 110), [""; 0]);
         let counts: Vec<_> = ledger.recent_inclusion().iter().map(|one| (one.included, one.missed)).collect();
         assert_eq!(counts, [(0, 1), (8, 8)]);
+    }
+
+    #[test]
+    fn duties_are_unconfirmed_until_one_of_their_seat_or_committee_is_in_a_block() {
+        for (role, slots, warning) in [
+            (SyncCommittee, 104..109, Warning::NotIncluded),
+            (SyncCommittee, 98..100, Warning::NotIncluded),
+            (Attester, 90..100, Warning::NotChecked),
+        ] {
+            let ledger = Ledger::default();
+            submit(&ledger, role, 1, 90..109, None);
+            submit(&ledger, role, 101, slots, Some(warning));
+            assert_eq!(causes(&ledger, 110), [""; 0]);
+            assert!(ledger.recent_inclusion()[0].is_unconfirmed, "{role:?} {warning:?}");
+            submit(&ledger, role, 101, 109..110, None);
+            causes(&ledger, 110);
+            assert!(!ledger.recent_inclusion()[0].is_unconfirmed, "{role:?} {warning:?}");
+        }
     }
 }

@@ -102,9 +102,9 @@ impl Status {
         let is_seeking = (is_starting && !self.has_worked) || self.has_just_searched;
         let alone = if is_seeking { Reason::SeekingPeers } else { Reason::NoPeers };
         // The first validator makes the node leave its peers for a search, before it has any duty to lose.
-        let is_settling = self.was_just_idle && !self.searches_in_vain;
+        // An idle node needs no peers, so its search may be overdue already.
         let found = [
-            (needs_peers && peers == 0 && !is_settling).then_some(alone),
+            (needs_peers && peers == 0 && !self.was_just_idle).then_some(alone),
             is_in_vain.then_some(Reason::DuplicateCheckInconclusive),
             is_starting.then_some(Reason::DuplicateCheck),
         ];
@@ -283,7 +283,9 @@ mod tests {
         for searching in [None, Some(0)] {
             assert!(report(&Status { searching, ..first.clone() }, 0).is_ready());
         }
-        assert!(report(&Status { searches_in_vain: true, ..first }, 0).has(Code::NoPeers));
+        let alone = Status { searches_in_vain: true, ..first };
+        assert!(report(&alone, 0).is_ready());
+        assert!(report(&Status { was_just_idle: false, ..alone }, 0).has(Code::NoPeers));
         let searched = Status { has_just_searched: true, has_worked: true, ..ready() };
         assert_eq!(report(&searched, 0).causes[0].code, Code::SeekingPeers);
     }
@@ -291,8 +293,14 @@ mod tests {
     #[test]
     fn duties_that_reach_no_block_are_a_cause_that_leaves_the_node_ready() {
         let validators = vec![types::ValidatorIndex(7)];
-        let seat =
-            RoleInclusion { role: journal::DutyRole::SyncCommittee, included: 0, missed: 9, validators };
+        let seat = RoleInclusion {
+            role: journal::DutyRole::SyncCommittee,
+            included: 0,
+            missed: 9,
+            unchecked: 0,
+            validators,
+            is_unconfirmed: true,
+        };
         let report = report(&Status { inclusion: [seat].into(), ..ready() }, 3);
         assert!(report.is_ready() && report.has(Code::DutiesNotIncluded), "{report:?}");
     }

@@ -31,9 +31,15 @@ fn write_lines(
     titles.zip(lines).try_for_each(|(title, line)| writeln!(f, "{title:12}{line}"))
 }
 
-fn inclusion(Inclusion { role, included, missed, .. }: &Inclusion) -> String {
-    let lost = if *missed > 0 { format!(", {missed} in NO BLOCK") } else { String::new() };
-    format!("{role}: {included} of the last {}{lost}", included.saturating_add(*missed))
+fn inclusion(Inclusion { role, included, missed, unchecked, unconfirmed, validators }: &Inclusion) -> String {
+    let judged = included.saturating_add(*missed);
+    let parts = [
+        (judged > 0).then(|| format!("{included} of the last {judged}")),
+        (*missed > 0).then(|| format!("{missed} in NO BLOCK")),
+        (*unchecked > 0).then(|| format!("{unchecked} NOT CHECKED")),
+        (*unconfirmed && validators.is_empty()).then(|| "NOT KNOWN YET for some validators".to_owned()),
+    ];
+    format!("{role}: {}", parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
 }
 
 fn seats(SyncPeriod { from_slot, to_slot, validators }: &SyncPeriod, status: &Status) -> String {
@@ -95,13 +101,17 @@ mod tests {
             validators: Vec::new(),
         });
         let role = "sync_committee".to_owned();
-        status.inclusion = vec![Inclusion { role, included: 2, missed: 17, validators: vec![4] }];
+        status.inclusion = vec![
+            Inclusion { role: "attester".into(), unchecked: 3, unconfirmed: true, ..Inclusion::default() },
+            Inclusion { role, included: 2, missed: 17, validators: vec![4], ..Inclusion::default() },
+        ];
         status.committees = [("unknown".to_owned(), 1), ("working".to_owned(), 2)].into();
         let earned = |(asset, amount): (&str, &str)| Earned { asset: asset.into(), amount: amount.into() };
         let amounts = [("ETH", "1500000000000000"), ("SSV", "0")].map(earned).into();
         status.operator.earnings = Some(api::Earnings { block: 7, amounts });
         let expected = "
-included    sync_committee: 2 of the last 19, 17 in NO BLOCK
+included    attester: 3 NOT CHECKED, NOT KNOWN YET for some validators
+            sync_committee: 2 of the last 19, 17 in NO BLOCK
 sync seats  now, until 1970-01-01T00:02:00.000Z: validators 4,5
             next, from 1970-01-01T00:02:00.000Z: none
 committees  1 NOT KNOWN YET, 2 working
