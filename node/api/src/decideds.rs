@@ -3,10 +3,10 @@
 
 use std::ops::RangeInclusive;
 
-use journal::{DutyLog, DutyRecord, DutyRole, Outcome};
+use journal::{DutyLog, DutyRecord, DutyRole, Outcome, Selection};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::{OperatorId, Slot};
+use types::{OperatorId, PublicKeyBytes, Slot, ValidatorIndex};
 
 use crate::go_node::role_name;
 use crate::http::answer::{Refusal, Result};
@@ -93,13 +93,20 @@ pub(crate) async fn by_query<V: NodeView>(node: Node<V>, params: InQuery) -> Res
         return Err(Refusal::bad_request("`from` must not be after `to`"));
     }
     // Any span may be asked for; the journal has nothing beyond these.
-    let now = node.view.status().await.slot;
+    let (now, _) = node.view.present().await;
     let slots = params.from.max(now.saturating_sub(DutyLog::KEEP_SLOTS))..=params.to.min(now);
-    Streamed::of(node, Search { params, slots }).await
+    let selection = Selection {
+        roles: params.roles.0.clone(),
+        indices: params.indices.0.iter().copied().map(ValidatorIndex).collect(),
+        keys: params.pubkeys.0.iter().copied().map(PublicKeyBytes).collect(),
+    };
+    Streamed::of(node, Search { params, selection, slots }).await
 }
 
 struct Search {
     params: InQuery,
+    /// Wider than `params`: it takes a validator that is in either list, and they only one that is in both.
+    selection: Selection,
     slots: RangeInclusive<u64>,
 }
 
@@ -113,11 +120,12 @@ impl<V: NodeView> ListSource<V> for Search {
         let fits = |record: &&DutyRecord| {
             record.micros.post_quorum.is_some()
                 && record.outcome != Outcome::NotSelected
-                && self.params.roles.admits(&record.role)
                 && self.params.pubkeys.admits(&record.public_key.0)
                 && self.params.indices.admits(&record.validator_index.get())
         };
-        Ok(Some(view.duties(Slot(slot))?.iter().filter(fits).map(decided).collect()))
+        Ok(Some(
+            view.selected_duties(Slot(slot), &self.selection)?.iter().filter(fits).map(decided).collect(),
+        ))
     }
 
     fn rest(self) -> Decideds {

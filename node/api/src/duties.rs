@@ -3,16 +3,16 @@
 use std::ops::RangeInclusive;
 
 use api_client::Balance;
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome, Selection};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::Slot;
+use types::{PublicKeyBytes, Slot, ValidatorIndex};
 
 use crate::http::answer::{Refusal, Result};
 use crate::http::node::Node;
 use crate::http::params::{Params, limit_problem};
 use crate::http::stream::{ListSource, Streamed};
-use crate::http::values::{is_same_hex, names_validator};
+use crate::http::values::{Value, is_same_hex, names_validator};
 use crate::view::{NodeView, ViewError};
 
 /// Maximum slots in one request for duties.
@@ -43,6 +43,8 @@ pub struct DutiesQuery {
     pub to_slot: Option<u64>,
     /// Only duties of this validator, by index or public key.
     pub validator: Option<String>,
+    /// Only duties of these validators, by index or public key, separated by commas.
+    pub validators: Option<String>,
     /// Only duties with this role, as named in duty records.
     #[schemars(extend("enum" = DutyRole::ALL))]
     pub role: Option<String>,
@@ -84,7 +86,7 @@ pub(crate) fn span(from: Option<u64>, to: Option<u64>) -> Result<RangeInclusive<
 }
 
 impl Params for DutiesQuery {
-    const HINT: &'static str = "parameters: from_slot and to_slot (slot numbers, each given once); optional: validator, role, outcome, committee, limit \
+    const HINT: &'static str = "parameters: from_slot and to_slot (slot numbers, each given once); optional: validator, validators, role, outcome, committee, limit \
                                 (a number) and after";
 
     fn problem(&self) -> Option<String> {
@@ -110,12 +112,27 @@ impl DutiesQuery {
         Some((slot, validator, parts.next()?.to_owned()))
     }
 
+    /// The filters that the journal applies before it decodes a record. `None` if the names of validators
+    /// are such that no duty can match.
+    fn selection(&self) -> Option<Selection> {
+        let roles = DutyRole::ALL.into_iter().filter(|role| self.role.as_deref() == Some(role.name()));
+        let mut selection = Selection { roles: roles.collect(), ..Selection::default() };
+        let Some(names) = self.validators.as_ref().or(self.validator.as_ref()) else {
+            return Some(selection);
+        };
+        for name in names.split(',') {
+            selection.indices.extend(name.parse().map(ValidatorIndex));
+            selection.keys.extend(<[u8; 48]>::read(name).map(PublicKeyBytes));
+        }
+        (!selection.indices.is_empty() || !selection.keys.is_empty()).then_some(selection)
+    }
+
+    /// Applies the filters that [`Self::selection`] does not, or not always.
     fn matches(&self, record: &DutyRecord) -> bool {
         let is_named = |name: &String| {
             names_validator(name, Some(record.validator_index.get()), &record.public_key.to_string())
         };
-        self.role.as_ref().is_none_or(|role| role == record.role.name())
-            && self.outcome.as_ref().is_none_or(|outcome| outcome == record.outcome.name())
+        self.outcome.as_ref().is_none_or(|outcome| outcome == record.outcome.name())
             && self.validator.as_ref().is_none_or(is_named)
             && self.committee.as_ref().is_none_or(|id| is_same_hex(id, &record.committee_id.to_string()))
     }
@@ -127,10 +144,11 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: DutiesQuery) -> R
     let page = Page {
         slots: first..=*slots.end(),
         remaining: params.limit.or(params.after.as_ref().map(|_| MAX_RECORDS)),
+        selection: params.selection(),
         params,
         last: None,
         has_more: false,
-        balance: node.view.status().await.duties,
+        balance: node.view.balance().await,
     };
     Streamed::of(node, page).await
 }
@@ -138,6 +156,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: DutiesQuery) -> R
 /// A streamed response.
 struct Page {
     params: DutiesQuery,
+    selection: Option<Selection>,
     slots: RangeInclusive<u64>,
     /// Records that still fit; `None` if there is no paging.
     remaining: Option<usize>,
@@ -153,7 +172,8 @@ impl<V: NodeView> ListSource<V> for Page {
 
     fn batch(&mut self, view: &V) -> Result<Option<Vec<DutyRecord>>, ViewError> {
         let Some(slot) = self.slots.next().filter(|_| !self.has_more) else { return Ok(None) };
-        let mut records = view.duties(Slot(slot))?;
+        let Some(selection) = &self.selection else { return Ok(None) };
+        let mut records = view.selected_duties(Slot(slot), selection)?;
         records.retain(|record| self.params.matches(record));
         if let Some(remaining) = &mut self.remaining {
             records.sort_by_key(sort_key);

@@ -112,8 +112,8 @@ impl RewardsQuery {
 }
 
 pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> Result<Json<Rewards>> {
-    let status = node.view.status().await;
-    let now = status.slot.checked_div(status.slots_per_epoch);
+    let (slot, slots_per_epoch) = node.view.present().await;
+    let now = slot.checked_div(slots_per_epoch);
     let Some(newest) = now.and_then(|now| now.checked_sub(REWARDS_DELAY)) else {
         return Ok(Json(Rewards::default()));
     };

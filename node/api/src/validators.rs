@@ -6,6 +6,7 @@ use api_client::{Validator, Validators};
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::PublicKeyBytes;
 
 use crate::go_validators::{GoValidator, RegisteredValidator};
 use crate::http::answer::Result;
@@ -98,6 +99,31 @@ impl ValidatorsQuery {
             && self.matches_committee(&validator.operators)
     }
 
+    fn has_filter(&self) -> bool {
+        let Self { state, validator, owners, operators, clusters, subclusters, pubkeys, indices, .. } = self;
+        let lists = [
+            owners.0.len(),
+            operators.0.len(),
+            clusters.0.len(),
+            subclusters.0.len(),
+            pubkeys.0.len(),
+            indices.0.len(),
+        ];
+        state.is_some() || validator.is_some() || lists.iter().any(|values| *values > 0)
+    }
+
+    /// The requested page, from a view that describes only its validators. `None` if a filter needs them all.
+    fn unfiltered_page(&self, view: &impl NodeView) -> Option<Validators> {
+        if self.has_filter() {
+            return None;
+        }
+        let after = self.after.as_deref().map(str::parse::<PublicKeyBytes>).transpose().ok()?;
+        // One more shows whether there is a next page.
+        let (first, total) =
+            view.validators_after(after, self.limit.unwrap_or(DEFAULT_PAGE).saturating_add(1))?;
+        Some(Validators { total, ..self.page(first) })
+    }
+
     /// Selects the requested page.
     fn page(&self, mut all: Vec<Validator>) -> Validators {
         all.retain(|validator| self.matches(validator));
@@ -128,7 +154,11 @@ pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
     params: ValidatorsQuery,
 ) -> Result<Streamed<ValidatorLists>> {
-    let (own, params) = node.read(move |view| Ok((params.page(view.validators()), params))).await?;
+    let read = move |view: &V| {
+        let page = params.unfiltered_page(view).unwrap_or_else(|| params.page(view.validators()));
+        Ok((page, params))
+    };
+    let (own, params) = node.read(read).await?;
     if !params.has_only_go_filters() {
         return Streamed::whole(&ValidatorLists { own, data: None });
     }

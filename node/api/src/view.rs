@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use api_client::Balance;
 use api_client::Operator;
 use api_client::Stake;
 use api_client::Status;
 use api_client::Validator;
-use journal::{DutyRecord, Figures};
+use journal::{DutyRecord, Figures, Selection};
 use rewards::{Books, Rewards, Sums};
 use types::{Epoch, PublicKeyBytes, Slot};
 
@@ -25,14 +26,46 @@ pub trait NodeView: Send + Sync + 'static {
     /// The node status.
     fn status(&self) -> impl Future<Output = Status> + Send;
 
+    /// The status's `slot` and `slots_per_epoch`. A whole status describes every validator, which is too much
+    /// for each page of a long answer.
+    fn present(&self) -> impl Future<Output = (u64, u64)> + Send {
+        async {
+            let status = self.status().await;
+            (status.slot, status.slots_per_epoch)
+        }
+    }
+
+    /// The status's `duties`, for the same reason.
+    fn balance(&self) -> impl Future<Output = Balance> + Send {
+        async { self.status().await.duties }
+    }
+
     /// The validators of this operator.
     fn validators(&self) -> Vec<Validator>;
+
+    /// The first `count` of [`Self::validators`] whose keys sort after `after`, in any order, and the number of
+    /// all. `None` if the view can only describe them all, which is too much for each of many pages.
+    fn validators_after(
+        &self,
+        _after: Option<PublicKeyBytes>,
+        _count: usize,
+    ) -> Option<(Vec<Validator>, usize)> {
+        None
+    }
 
     /// The duties of one slot. May read the disk.
     ///
     /// # Errors
     /// [`ViewError`].
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError>;
+
+    /// The selected duties of one slot. A view with a journal reads no others.
+    ///
+    /// # Errors
+    /// [`ViewError`].
+    fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, ViewError> {
+        Ok(self.duties(slot)?.into_iter().filter(|record| selection.admits(record)).collect())
+    }
 
     /// Explanations of the duty failure reasons.
     fn reasons(&self) -> Reasons {

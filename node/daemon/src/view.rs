@@ -27,7 +27,7 @@ use beacon::ForkNotice;
 use common::time::unix_seconds;
 use duty::FailureReason;
 use health::{Cause, Report};
-use journal::{DutyRecord, Figures, Flaw};
+use journal::{DutyRecord, Figures, Flaw, Selection};
 use network::{PeerRecord, PeerState, SubnetBits};
 use operator::{AssignedValidator, Overview, RegistryAge, ValidatorCondition};
 use registry::{Problem, ValidatorSet};
@@ -93,19 +93,35 @@ impl Known {
 
 impl View {
     /// The validators, explained with what the conductor knows of their shares.
-    fn describe_validators(&self, conductor: &operator::Status) -> Vec<Validator> {
-        self.describe_with_blameless(conductor).0
-    }
-
-    /// Also returns, by key, the causes of shares unusable through no fault of their owner.
+    /// Returns the validators, and by key the causes of shares unusable through no fault of their owner.
     fn describe_with_blameless(
         &self,
         conductor: &operator::Status,
     ) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
-        let (Some(known), Some(overview)) = (self.node.known.load_full(), self.node.overview.load_full())
-        else {
-            return Default::default();
-        };
+        let all = self.assigned();
+        let stopped = operator::ConditionCause::Unusable(operator::UnusableShare::Stopped);
+        let blameless = all.iter().filter(|one| one.cause == stopped || one.cause.awaits_proof());
+        let blameless = blameless.map(|one| (one.public_key.to_string(), one.cause)).collect();
+        (self.describe(conductor, all), blameless)
+    }
+
+    fn assigned(&self) -> Vec<AssignedValidator> {
+        let overview = self.node.overview.load_full();
+        overview.map(|overview| self.node.slashings.validators(&overview)).unwrap_or_default()
+    }
+
+    /// As [`Self::describe`], with what the beacon chain and the contract say.
+    fn describe_in_full(&self, validators: Vec<AssignedValidator>) -> Vec<Validator> {
+        let mut all =
+            self.node.conductor().map(|conductor| self.describe(&conductor, validators)).unwrap_or_default();
+        if let Some(known) = self.node.known.load_full() {
+            known.add_stakes_and_exits(&mut all);
+        }
+        all
+    }
+
+    fn describe(&self, conductor: &operator::Status, validators: Vec<AssignedValidator>) -> Vec<Validator> {
+        let Some(known) = self.node.known.load_full() else { return Vec::new() };
         let (set, active) = (known.registry.set(), results::active(conductor, known.selection.is_observer()));
         let is_braked = |one: &AssignedValidator| {
             set.validator(&one.public_key).is_some_and(|row| self.node.slashings.is_braked(row.owner))
@@ -119,11 +135,7 @@ impl View {
             let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
             Validator { committee_state, ..validator(one, &set, active) }
         };
-        let all = self.node.slashings.validators(&overview);
-        let stopped = operator::ConditionCause::Unusable(operator::UnusableShare::Stopped);
-        let blameless = all.iter().filter(|one| one.cause == stopped || one.cause.awaits_proof());
-        let blameless = blameless.map(|one| (one.public_key.to_string(), one.cause)).collect();
-        (all.into_iter().map(describe).collect(), blameless)
+        validators.into_iter().map(describe).collect()
     }
 
     /// The names of this operator and of those in its committees.
@@ -151,6 +163,11 @@ impl View {
         }
         all.into_iter().filter(|(_, count)| *count > 0).collect()
     }
+}
+
+const fn balance(counts: operator::DutyCounts) -> Balance {
+    let operator::DutyCounts { scheduled, submitted, failed, running, not_selected } = counts;
+    Balance { scheduled, submitted, failed, running, not_selected }
 }
 
 impl NodeView for View {
@@ -206,13 +223,7 @@ impl NodeView for View {
                 slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
             },
             committees: condition::count_committees(&status.committees),
-            duties: Balance {
-                scheduled: status.balance.scheduled,
-                submitted: status.balance.submitted,
-                failed: status.balance.failed,
-                running: status.balance.running,
-                not_selected: status.balance.not_selected,
-            },
+            duties: balance(status.balance),
             results: results::status(&status.results),
             inclusion: status.inclusion.iter().map(results::inclusion).collect(),
             failed_proposals: status.failed_proposals,
@@ -237,13 +248,31 @@ impl NodeView for View {
         }
     }
 
+    async fn present(&self) -> (u64, u64) {
+        let known = self.node.known.load_full();
+        known
+            .map_or((0, 0), |known| (known.clock.slot().get(), known.clock.rules().network.slots_per_epoch()))
+    }
+
+    async fn balance(&self) -> Balance {
+        self.node.overview.load_full().map(|overview| balance(overview.duty_counts())).unwrap_or_default()
+    }
+
     fn validators(&self) -> Vec<Validator> {
-        let mut all =
-            self.node.conductor().map(|conductor| self.describe_validators(&conductor)).unwrap_or_default();
-        if let Some(known) = self.node.known.load_full() {
-            known.add_stakes_and_exits(&mut all);
-        }
-        all
+        self.describe_in_full(self.assigned())
+    }
+
+    fn validators_after(
+        &self,
+        after: Option<PublicKeyBytes>,
+        count: usize,
+    ) -> Option<(Vec<Validator>, usize)> {
+        let mut all = self.assigned();
+        let total = all.len();
+        all.retain(|one| Some(one.public_key) > after);
+        all.sort_unstable_by_key(|one| one.public_key);
+        all.truncate(count);
+        Some((self.describe_in_full(all), total))
     }
 
     async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
@@ -293,9 +322,13 @@ impl NodeView for View {
     }
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        self.selected_duties(slot, &Selection::default())
+    }
+
+    fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, ViewError> {
         let answer = match self.node.overview.load_full() {
-            Some(overview) => overview.duties(slot),
-            None => self.node.log.of_slot(slot),
+            Some(overview) => overview.selected_duties(slot, selection),
+            None => self.node.log.select(slot, selection),
         };
         answer.map_err(|error| ViewError(error.into()))
     }

@@ -13,6 +13,7 @@ mod block;
 pub mod figures;
 mod log;
 mod record;
+mod selection;
 mod steps;
 mod waited;
 
@@ -20,6 +21,7 @@ pub use block::{BlockFault, BlockRecord, Flaw, Offer, Origin, Wei};
 pub use figures::Figures;
 pub use log::{Committer, DutyLog, EndListener, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};
+pub use selection::Selection;
 pub use steps::{
     Heard, Inclusion, MAX_OPERATORS, Micros, RoundHeard, RoundSpan, StartCause, Times, quorum_time,
 };

@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use store::{Archive, Batch, JournalDb, JournalTable, StoreError};
-use types::Slot;
+use types::{Slot, ValidatorIndex};
 
 use crate::record::{DutyRecord, DutyRole, Outcome};
+use crate::selection::Selection;
 
 /// Newest bytes of the table searched for open duties at startup. Only an older version's journal has more,
 /// until it is tidied.
@@ -70,6 +71,9 @@ impl DutyLog {
     /// How many bytes of records the log keeps, whatever their slots: three weeks of some 150 validators,
     /// four days of a thousand.
     pub const KEEP_BYTES: u64 = 2 * 1024 * 1024 * 1024;
+    /// Most records in one commit. The database holds about 7 KB for each row until a commit ends, and a
+    /// failed duty changes up to five rows with its event.
+    pub const RECORDS_AT_ONCE: usize = 512;
 
     /// The log in this journal.
     #[must_use]
@@ -130,14 +134,19 @@ impl DutyLog {
         self.journal.failure()
     }
 
-    /// Writes records, replacing older ones of the same duties. Durable when it returns.
+    /// Writes records, replacing older ones of the same duties, in commits of [`Self::RECORDS_AT_ONCE`].
+    /// Durable when it returns.
     ///
     /// # Errors
-    /// [`LogError`]; nothing is written then.
+    /// [`LogError`]; the commits before the failed one stay. Writing their records again changes nothing.
     pub fn write<'a>(&self, records: impl IntoIterator<Item = &'a DutyRecord>) -> Result<(), LogError> {
-        let mut rows = BTreeMap::new();
         let records: Vec<&DutyRecord> = records.into_iter().collect();
-        for record in &records {
+        records.chunks(Self::RECORDS_AT_ONCE).try_for_each(|records| self.commit(records))
+    }
+
+    fn commit(&self, records: &[&DutyRecord]) -> Result<(), LogError> {
+        let mut rows = BTreeMap::new();
+        for record in records {
             rows.insert(key(record), (*record, serde_json::to_vec(record).map_err(LogError::Encode)?));
         }
         for record in records.iter().filter(|record| record.outcome == Outcome::Submitted) {
@@ -158,7 +167,7 @@ impl DutyLog {
             batch.put(JournalTable::Duties, key, value);
         }
         match &self.committer {
-            Some(committer) => committer.commit(batch, &records)?,
+            Some(committer) => committer.commit(batch, records)?,
             None => drop(self.journal.commit(batch)?),
         }
         self.notify_listener(ended);
@@ -190,14 +199,31 @@ impl DutyLog {
     /// # Errors
     /// [`LogError`].
     pub fn of_slot(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        // Table first: a row is archived before it is deleted from there.
-        let newer = self.journal.rows(JournalTable::Duties, &slot.get().to_be_bytes())?;
-        let rows: BTreeMap<_, _> =
-            self.journal.archive().rows(slot.get())?.into_iter().chain(newer).collect();
-        let decode = |value: &Vec<u8>| {
-            serde_json::from_slice(value).map_err(|source| LogError::Decode { slot, source })
+        self.select(slot, &Selection::default())
+    }
+
+    /// The selected duties of one slot. The others are skipped undecoded.
+    ///
+    /// # Errors
+    /// [`LogError`].
+    pub fn select(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, LogError> {
+        let is_wanted = |key: &[u8], value: &[u8]| {
+            role_and_index(key).is_none_or(|(role, index)| selection.may_admit(role, index, value))
         };
-        rows.values().map(decode).collect()
+        // Table first: a row is archived before it is deleted from there.
+        let mut newer = Vec::new();
+        self.journal.visit::<StoreError>(JournalTable::Duties, &slot.get().to_be_bytes(), |key, value| {
+            newer.extend(is_wanted(key, value).then(|| (key.to_vec(), value.to_vec())));
+            Ok(())
+        })?;
+        let older = self.journal.archive().rows_where(slot.get(), is_wanted)?;
+        let rows: BTreeMap<_, _> = older.into_iter().chain(newer).collect();
+        let decode = |value: Vec<u8>| {
+            serde_json::from_slice(&value).map_err(|source| LogError::Decode { slot, source })
+        };
+        let mut records = rows.into_values().map(decode).collect::<Result<Vec<_>, _>>()?;
+        records.retain(|record| selection.admits(record));
+        Ok(records)
     }
 
     /// The newest slot with a record. Proposer preferences are recorded under future slots, so they count
@@ -259,6 +285,11 @@ fn key(record: &DutyRecord) -> Vec<u8> {
     key.push(record.role.number());
     key.extend(record.validator_index.get().to_be_bytes());
     key
+}
+
+fn role_and_index(key: &[u8]) -> Option<(u8, ValidatorIndex)> {
+    let (role, index) = key.get(ROLE_AT..)?.split_first()?;
+    Some((*role, ValidatorIndex(u64::from_be_bytes(index.try_into().ok()?))))
 }
 
 fn slot_of(key: &[u8]) -> Option<Slot> {

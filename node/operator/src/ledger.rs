@@ -29,7 +29,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use common::sync::Mutex;
 use duty::{DutyEnd, FailureReason};
-use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan};
+use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan, Selection};
 use serde::Serialize;
 use types::{
     BeaconRole, CommitteeId, Epoch, MessageId, OperatorId, Round, SignedSsvMessage, Slot, ValidatorDuty,
@@ -233,28 +233,36 @@ impl Ledger {
     /// Returns the duty records of `slot`, if they are still in memory.
     #[must_use]
     pub fn slot_records(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
-        let inner = self.inner.lock();
-        let entries = inner.slots.get(&slot)?;
-        Some(entries.iter().map(|entry| self.with_round_leaders(inner.to_timed_record(entry))).collect())
+        self.selected_records(slot, &Selection::default())
     }
 
-    /// Returns the duty records of `slot` from memory. Adds those that only the on-disk journal has, because
-    /// they were evicted or predate the last restart.
+    fn selected_records(&self, slot: Slot, selection: &Selection) -> Option<Vec<DutyRecord>> {
+        let inner = self.inner.lock();
+        let entries = inner.slots.get(&slot)?.iter().filter(|entry| selection.admits(&entry.record));
+        Some(entries.map(|entry| self.with_round_leaders(inner.to_timed_record(entry))).collect())
+    }
+
+    /// Returns the selected duty records of `slot` from memory. Adds those that only the on-disk journal has,
+    /// because they were evicted or predate the last restart.
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
     pub(crate) fn records_from_memory_or_journal(
         &self,
         slot: Slot,
+        selection: &Selection,
         log: &DutyLog,
     ) -> Result<Vec<DutyRecord>, LogError> {
-        let mut records = self.slot_records(slot).unwrap_or_default();
-        if !records.is_empty() && self.inner.lock().complete_from.is_some_and(|first| slot >= first) {
+        let in_memory = self.selected_records(slot, selection);
+        let is_complete =
+            in_memory.is_some() && self.inner.lock().complete_from.is_some_and(|first| slot >= first);
+        let mut records = in_memory.unwrap_or_default();
+        if is_complete {
             return Ok(records);
         }
         let name = |record: &DutyRecord| (record.validator_index, record.role);
         let known: HashSet<_> = records.iter().map(name).collect();
-        let older = log.of_slot(slot)?;
+        let older = log.select(slot, selection)?;
         records.extend(older.into_iter().filter(|record| !known.contains(&name(record))));
         Ok(records)
     }

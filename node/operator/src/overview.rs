@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use health::committee::Committees;
-use journal::{DutyLog, DutyRecord, Figures, LogError};
+use journal::{DutyLog, DutyRecord, Figures, LogError, Selection};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
 use self::slot_checks::SlotCheckResults;
@@ -399,7 +399,21 @@ impl Overview {
     /// # Errors
     /// [`LogError`] if the journal is not readable.
     pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        self.ledger.records_from_memory_or_journal(slot, &self.log)
+        self.selected_duties(slot, &Selection::default())
+    }
+
+    /// As [`Self::duties`], but reads only the selected records.
+    ///
+    /// # Errors
+    /// [`LogError`] if the journal is not readable.
+    pub fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, LogError> {
+        self.ledger.records_from_memory_or_journal(slot, selection, &self.log)
+    }
+
+    /// Returns the numbers of scheduled, submitted, failed and running duties since the node started.
+    #[must_use]
+    pub fn duty_counts(&self) -> DutyCounts {
+        self.ledger.duty_counts()
     }
 
     /// Returns the duties that this node skipped in a recent slot because their key shares could not sign

@@ -46,8 +46,20 @@ impl Archive {
     /// # Errors
     /// The file is unreadable, or the slot damaged.
     pub fn rows(&self, slot: u64) -> Result<Vec<Row>, StoreError> {
+        self.rows_where(slot, |_, _| true)
+    }
+
+    /// The rows of one slot whose key and value `is_wanted` accepts. The others are not copied.
+    ///
+    /// # Errors
+    /// As [`Archive::rows`].
+    pub fn rows_where(
+        &self,
+        slot: u64,
+        is_wanted: impl Fn(&[u8], &[u8]) -> bool,
+    ) -> Result<Vec<Row>, StoreError> {
         let path = self.path(slot);
-        match File::open(&path).and_then(|file| read(&file, slot)) {
+        match File::open(&path).and_then(|file| read(&file, slot, is_wanted)) {
             Ok(Some(rows)) => Ok(rows),
             Ok(None) => Err(StoreError::DamagedSlot { slot, path }),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
@@ -117,7 +129,11 @@ impl Archive {
                 let entry = entry?;
                 let first = entry.file_name().to_str().and_then(|name| name.parse().ok());
                 if let Some(first) = first.filter(|first| self.path(*first) == entry.path()) {
-                    files.insert(first, entry.metadata()?.len());
+                    match entry.metadata() {
+                        // The node prunes while a command lists.
+                        Err(error) if error.kind() == ErrorKind::NotFound => {}
+                        found => drop(files.insert(first, found?.len())),
+                    }
                 }
             }
             Ok(files)
@@ -137,6 +153,20 @@ impl Archive {
         fs::remove_file(&path).map_err(io_error("pruning", &path))
     }
 
+    /// Opens the file that begins with slot `first`, and gives its path below a data directory. `None` if it
+    /// was pruned. What is open never changes.
+    ///
+    /// # Errors
+    /// The file cannot be opened.
+    pub fn open_file(&self, first: u64) -> Result<Option<(PathBuf, File)>, StoreError> {
+        let path = self.path(first);
+        match File::open(&path) {
+            Ok(file) => Ok(Some((Self::inside(Path::new(FILE.name())).path(first), file))),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(io_error("reading", &path)(error)),
+        }
+    }
+
     fn path(&self, slot: u64) -> PathBuf {
         self.dir.join(format!("{:020}", Self::first_of(slot)))
     }
@@ -152,25 +182,29 @@ fn length(bytes: &[u8]) -> [u8; 4] {
 }
 
 /// `None` if the file is damaged.
-fn read(file: &File, slot: u64) -> io::Result<Option<Vec<Row>>> {
-    let (first, end) = (Archive::first_of(slot), file.metadata()?.len());
-    let part = |name: &str, slot: u64, offset: u64, length: u64| {
-        if offset.saturating_add(length) > end {
-            return Ok(None);
-        }
-        let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
-        file.read_exact_at(&mut bytes, offset)?;
-        io::Result::Ok(frame::unseal(name, &slot.to_be_bytes(), &bytes).map(|(value, _)| value.to_vec()))
-    };
-    let Some(index) = part("index", first, 0, INDEX_LEN)? else { return Ok(None) };
+fn read(file: &File, slot: u64, is_wanted: impl Fn(&[u8], &[u8]) -> bool) -> io::Result<Option<Vec<Row>>> {
+    let first = Archive::first_of(slot);
+    let index = read_part(file, 0, INDEX_LEN)?;
+    let Some((index, _)) = frame::unseal("index", &first.to_be_bytes(), &index) else { return Ok(None) };
     let (mut offset, mut length) = (INDEX_LEN, 0);
     for (stated, _) in index.as_chunks().0.iter().zip(first..=slot) {
         (offset, length) = (offset.saturating_add(length), u32::from_le_bytes(*stated).into());
     }
-    Ok(part("block", slot, offset, length)?.and_then(|block| parse(&block)))
+    let block = read_part(file, offset, length)?;
+    Ok(frame::unseal("block", &slot.to_be_bytes(), &block).and_then(|(block, _)| parse(block, is_wanted)))
 }
 
-fn parse(mut block: &[u8]) -> Option<Vec<Row>> {
+/// Empty, and so without a valid checksum, if the file is too short.
+fn read_part(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
+    if offset.saturating_add(length) > file.metadata()?.len() {
+        return Ok(Vec::new());
+    }
+    let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
+    file.read_exact_at(&mut bytes, offset)?;
+    Ok(bytes)
+}
+
+fn parse(mut block: &[u8], is_wanted: impl Fn(&[u8], &[u8]) -> bool) -> Option<Vec<Row>> {
     let mut rows = Vec::new();
     while !block.is_empty() {
         let mut length = || {
@@ -178,7 +212,11 @@ fn parse(mut block: &[u8]) -> Option<Vec<Row>> {
             usize::try_from(u32::from_le_bytes(stated)).ok()
         };
         let (key, value) = (length()?, length()?);
-        rows.push((block.split_off(..key)?.to_vec(), block.split_off(..value)?.to_vec()));
+        let key = block.split_off(..key)?;
+        let value = block.split_off(..value)?;
+        if is_wanted(key, value) {
+            rows.push((key.to_vec(), value.to_vec()));
+        }
     }
     Some(rows)
 }

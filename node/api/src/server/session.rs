@@ -24,6 +24,8 @@ pub(super) async fn run(
     tls: Option<Arc<ServerConfig>>,
     requests: Arc<Requests>,
 ) {
+    // Otherwise the end of a streamed answer waits 40 ms for the client's ACK of its beginning.
+    let _slower = stream.set_nodelay(true);
     let from = connection.from.ip();
     let answer = move |request, place| Arc::clone(&requests).answer(request, place, from);
     let Some(tls) = tls else { return connection.serve(stream, answer).await };

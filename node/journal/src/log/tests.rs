@@ -234,3 +234,56 @@ fn a_record_of_the_first_version_lies_in_the_journal() {
     assert_eq!(log.of_slot(Slot(40)).unwrap(), [record(40, 7)]);
     assert_eq!(log.close_open(|record| record.outcome = Outcome::Failed).unwrap(), 1);
 }
+
+/// Notes the number of rows in each commit.
+struct Counting(Arc<JournalDb>, Mutex<Vec<usize>>);
+
+impl Committer for Counting {
+    fn commit(&self, batch: Batch<JournalTable>, _: &[&DutyRecord]) -> Result<(), LogError> {
+        self.1.lock().unwrap().push(batch.len());
+        Ok(self.0.commit(batch).map(drop)?)
+    }
+}
+
+#[test]
+fn a_backlog_is_many_commits_and_so_is_what_a_restart_ends() {
+    let dir = tempfile::tempdir().unwrap();
+    let commits = Arc::new(Counting(journal(dir.path()), Mutex::default()));
+    let log = DutyLog::new(Arc::clone(&commits.0)).committed_by(Arc::<Counting>::clone(&commits));
+    let backlog: Vec<_> = (0..1_100).map(|validator| record(7, validator)).collect();
+    log.write(&backlog).unwrap();
+    assert_eq!(log.of_slot(Slot(7)).unwrap(), backlog);
+    assert_eq!(log.close_open(|record| record.outcome = Outcome::Failed).unwrap(), 1_100);
+    assert_eq!(*commits.1.lock().unwrap(), [512, 512, 76, 512, 512, 76]);
+}
+
+#[test]
+fn a_selection_decodes_no_other_records_in_the_table_or_the_archive() {
+    let dir = tempfile::tempdir().unwrap();
+    let db = journal(dir.path());
+    let log = DutyLog::new(Arc::clone(&db));
+    let wanted = submitted(7);
+    log.write([&wanted]).unwrap();
+    let mut batch = Batch::new();
+    let undecodable = format!(r#"{{"public_key":"{}""#, PublicKeyBytes([9; 48]));
+    batch.put(JournalTable::Duties, key(&record_of(BeaconRole::Aggregator, 7, 2)), undecodable);
+    db.commit(batch).unwrap();
+    let selections = [
+        Selection { indices: [ValidatorIndex(1)].into(), ..Selection::default() },
+        Selection { keys: [wanted.public_key].into(), ..Selection::default() },
+        Selection { roles: [DutyRole::Attester].into(), ..Selection::default() },
+        Selection { indices: [ValidatorIndex(5)].into(), keys: [wanted.public_key].into(), roles: [].into() },
+    ];
+    for now in [7, 100] {
+        tidy(&log, now);
+        assert!(matches!(log.of_slot(Slot(7)), Err(LogError::Decode { .. })));
+        for selection in &selections {
+            assert_eq!(
+                log.select(Slot(7), selection).unwrap(),
+                std::slice::from_ref(&wanted),
+                "{selection:?}"
+            );
+        }
+    }
+    assert_eq!(db.archive().rows(7).unwrap().len(), 2);
+}

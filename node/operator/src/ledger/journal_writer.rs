@@ -1,7 +1,8 @@
 //! Writes ledger records to the on-disk journal in the background, so that no duty waits for it.
 //!
 //! A committee's duties end in quick succession, so changes are collected and written at fixed times in the
-//! slot ([`WRITE_AT_TWELFTHS`]): three commits per slot, however many committees there are.
+//! slot ([`WRITE_AT_TWELFTHS`]), however many committees there are. A backlog is written in batches, so that
+//! its size does not decide the node's memory.
 //!
 //! After a storage error the records are retried with the next write, because the next start would flag a
 //! record that is still stored as running as failed. Records whose write fails because of a bug are dropped
@@ -40,7 +41,7 @@ const THROTTLED_DELAY: Duration = Duration::from_secs(12);
 
 /// The storage that duty records are written to.
 pub(crate) trait RecordStorage: Clone + Send + Sync + 'static {
-    /// Writes records, replacing older ones of the same duties. On failure, nothing is written.
+    /// Writes records, replacing older ones of the same duties. On failure, some may be written.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError>;
 }
 
@@ -180,17 +181,18 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, timeout: D
 /// is shutting down.
 async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &PendingWrites) -> bool {
     let keys = waiting.take_all();
-    let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
-    while let Some(batch) = batches.next() {
-        let records = batch.iter().flat_map(|(slot, committee)| ledger.records_to_persist(*slot, *committee));
-        let (records, log): (Vec<_>, _) = (records.collect(), log.clone());
+    let mut unwritten = keys.as_slice();
+    while !unwritten.is_empty() {
+        let (records, pairs) = next_batch(ledger, unwritten);
+        let (batch, later) = unwritten.split_at(pairs);
+        let log = log.clone();
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}
             Ok(Err(error @ LogError::Store(_))) => {
                 // Log at debug level only, because the journal itself logs when its storage fails and
                 // recovers.
                 tracing::debug!(%error, "the journal could not be written; trying again with the next duty");
-                batch.iter().chain(batches.flatten()).for_each(|key| waiting.add(*key));
+                unwritten.iter().for_each(|key| waiting.add(*key));
                 return true;
             }
             Ok(Err(error @ (LogError::Encode(_) | LogError::Decode { .. }))) => {
@@ -203,8 +205,25 @@ async fn write_pending(ledger: &Ledger, log: &impl RecordStorage, waiting: &Pend
             }
             Err(_) => return false,
         }
+        unwritten = later;
     }
     true
+}
+
+/// Returns the records of as many of the first (slot, committee) pairs as fit one commit, and the number of
+/// these pairs. The first pair is always taken: the journal splits it if it is too large.
+fn next_batch(ledger: &Ledger, keys: &[(Slot, CommitteeId)]) -> (Vec<DutyRecord>, usize) {
+    let mut records = Vec::new();
+    let mut pairs = 0_usize;
+    for (slot, committee) in keys.iter().take(MAX_WRITES_PER_COMMIT) {
+        let more = ledger.records_to_persist(*slot, *committee);
+        if pairs > 0 && records.len().saturating_add(more.len()) > DutyLog::RECORDS_AT_ONCE {
+            break;
+        }
+        records.extend(more);
+        pairs = pairs.saturating_add(1);
+    }
+    (records, pairs)
 }
 
 #[cfg(test)]
@@ -285,6 +304,32 @@ mod tests {
         assert!((1..=200).all(|slot| log.of_slot(Slot(slot)).unwrap().len() == 1));
         assert!(ledger.unwritten_slots(Slot(200)).is_empty());
         assert_eq!(journal.dropped_writes(), 0);
+    }
+
+    /// Notes the number of records in each write.
+    #[derive(Clone, Default)]
+    struct Counting(Arc<Mutex<Vec<usize>>>);
+
+    impl RecordStorage for Counting {
+        fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
+            self.0.lock().push(records.len());
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_backlog_is_copied_a_commit_at_a_time() {
+        let ledger = Arc::new(Ledger::default());
+        let writes = Counting::default();
+        let journal = JournalWriter::start(Arc::clone(&ledger), writes.clone());
+        for (slot, validators) in (1..).zip([200, 200, 200, 600, 1]) {
+            let duties: Vec<_> =
+                (0..validators).map(|index| duty(slot, index, BeaconRole::Attester)).collect();
+            ledger.schedule(Epoch(0), COMMITTEE, &duties);
+            journal.waiting.add((Slot(slot), COMMITTEE));
+        }
+        journal.flush().await;
+        assert_eq!(*writes.0.lock(), [400, 200, 600, 1]);
     }
 
     #[test]

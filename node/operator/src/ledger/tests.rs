@@ -163,7 +163,7 @@ fn the_journal_tells_what_memory_does_not_have() {
     log.write(&before.slot_records(Slot(9)).unwrap()).unwrap();
     let ledger = Ledger::default();
     let told = |ledger: &Ledger, slot| {
-        let records = ledger.records_from_memory_or_journal(Slot(slot), &log).unwrap();
+        let records = ledger.records_from_memory_or_journal(Slot(slot), &Selection::default(), &log).unwrap();
         records.iter().map(|record| (record.role, record.outcome)).collect::<Vec<_>>()
     };
     let (attester, exits) = (DutyRole::Attester, DutyRole::VoluntaryExit);

@@ -12,6 +12,8 @@ type Records = BTreeMap<(Slot, ValidatorIndex, DutyRole), Box<DutyRecord>>;
 pub struct DutyLog(Arc<Mutex<Records>>);
 
 impl DutyLog {
+    pub const RECORDS_AT_ONCE: usize = ::journal::DutyLog::RECORDS_AT_ONCE;
+
     pub fn write<'a>(&self, records: impl IntoIterator<Item = &'a DutyRecord>) -> Result<(), LogError> {
         let row = |record: &DutyRecord| {
             ((record.slot, record.validator_index, record.role), Box::new(record.clone()))
@@ -22,6 +24,10 @@ impl DutyLog {
 
     pub fn of_slot(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
         Ok(self.records().values().map(Box::as_ref).filter(|record| record.slot == slot).cloned().collect())
+    }
+
+    pub fn select(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, LogError> {
+        Ok(self.of_slot(slot)?.into_iter().filter(|record| selection.admits(record)).collect())
     }
 
     pub fn close_open(&self, end: impl Fn(&mut DutyRecord)) -> Result<usize, LogError> {
