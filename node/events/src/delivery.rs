@@ -186,13 +186,15 @@ impl Deliveries {
     /// The journal failed.
     pub fn open(log: EventLog, subscribers: Vec<Subscriber>) -> Result<Self, EventsError> {
         log.transact(|transaction| {
-            for table in [JournalTable::Cursors, JournalTable::Letters] {
+            // Letters first: after a crash, a cursor without them counts too many, but none is overlooked.
+            for table in [JournalTable::Letters, JournalTable::Cursors] {
                 for (key, IgnoredAny) in log.rows(table, "")? {
                     let name = key.split(|byte| *byte == b'/').next();
                     if !subscribers.is_empty()
                         && subscribers.iter().all(|one| Some(one.name.as_bytes()) != name)
                     {
                         transaction.remove(table, &key);
+                        transaction.checkpoint()?;
                     }
                 }
             }

@@ -1,5 +1,7 @@
 //! An event, as it is stored and as subscribers see it.
 
+use std::borrow::Cow;
+
 use common::time::unix_millis;
 use registry::Finalized;
 use schemars::JsonSchema;
@@ -77,6 +79,26 @@ pub(crate) struct Stored {
     pub data: Value,
 }
 
+/// The fields of a row that a reader needs to pass over it. Its data is not built.
+#[derive(Deserialize)]
+pub(crate) struct Outline<'a> {
+    #[serde(borrow)]
+    id: Cow<'a, str>,
+    #[serde(borrow)]
+    pub kind: Cow<'a, str>,
+    written: u64,
+}
+
+impl Outline<'_> {
+    pub(crate) fn cursor(&self, sequence: u64) -> Cursor {
+        cursor(sequence, &self.id, self.written)
+    }
+}
+
+fn cursor(sequence: u64, id: &str, written: u64) -> Cursor {
+    Cursor { sequence, check: crc32fast::hash(&[id.as_bytes(), &written.to_le_bytes()].concat()) }
+}
+
 impl Stored {
     /// An event that happens now and is final at once.
     pub(crate) fn new(id: String, fact: &Fact) -> Result<Self, serde_json::Error> {
@@ -95,10 +117,7 @@ impl Stored {
     }
 
     pub(crate) fn cursor(&self, sequence: u64) -> Cursor {
-        Cursor {
-            sequence,
-            check: crc32fast::hash(&[self.id.as_bytes(), &self.written.to_le_bytes()].concat()),
-        }
+        cursor(sequence, &self.id, self.written)
     }
 
     /// Whether a reorg can still revert or restore the event.

@@ -84,18 +84,36 @@ impl Filter {
     /// Whether the event passes. Notices on the log's completeness always do; a reversal does if its event
     /// does.
     pub(crate) fn matches(&self, event: &Stored) -> bool {
-        let is_wanted = |kind: &str| self.types.is_empty() || self.types.contains(&kind);
+        if !self.may_match(&event.kind) {
+            return false;
+        }
         match event.kind.as_str() {
             "log.gap" | "log.test" | "registry.repaired" => true,
             kind @ ("event.reverted" | "event.restored") => {
-                (is_wanted(kind) || event.data["type"].as_str().is_some_and(is_wanted))
+                (self.has_type(kind) || event.data["type"].as_str().is_some_and(|kind| self.has_type(kind)))
                     && self.matches_subjects(&event.data["data"], &event.owners)
             }
             // These concern all of the node's validators, owners and operators.
-            kind @ ("node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage") => is_wanted(kind),
-            kind @ "duty.gap" => is_wanted(kind) || is_wanted("duty.missed"),
-            kind => is_wanted(kind) && self.matches_subjects(&event.data, &event.owners),
+            "node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage" | "duty.gap" => true,
+            _ => self.matches_subjects(&event.data, &event.owners),
         }
+    }
+
+    /// Whether an event of this type can pass, whatever its data.
+    pub(crate) fn may_match(&self, kind: &str) -> bool {
+        match kind {
+            "log.gap" | "log.test" | "registry.repaired" | "event.reverted" | "event.restored" => true,
+            "duty.gap" => self.has_type(kind) || self.has_type("duty.missed"),
+            _ => self.has_type(kind),
+        }
+    }
+
+    pub(crate) fn selects_types(&self) -> bool {
+        !self.types.is_empty()
+    }
+
+    fn has_type(&self, kind: &str) -> bool {
+        self.types.is_empty() || self.types.contains(&kind)
     }
 
     fn matches_subjects(&self, data: &Value, concerned: &[Address]) -> bool {

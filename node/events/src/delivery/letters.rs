@@ -99,6 +99,7 @@ impl Deliveries {
             for letter in &mut letters {
                 letter.queued = true;
                 transaction.put(JournalTable::Letters, &letter.key(), letter)?;
+                transaction.checkpoint()?;
             }
             Ok(letters.len())
         })?;

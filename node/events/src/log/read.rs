@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use store::JournalTable;
 
 use super::EventLog;
-use crate::event::Stored;
+use crate::event::{Outline, Stored};
 use crate::facts::{Fact, Gap};
 use crate::{Cursor, Event, EventsError, Filter, Start};
 
@@ -68,9 +68,17 @@ impl EventLog {
         while page.next.sequence < last && page.events.len() < limit {
             let sequence = page.next.sequence.saturating_add(1);
             // It expired a moment ago: the next read reports the gap.
-            let Some(event) = self.stored(sequence)? else {
+            let Some(row) = self.0.journal.get(JournalTable::Events, &sequence.to_be_bytes())? else {
                 return Ok(Page { more: self.head() != head, ..page });
             };
+            if filter.selects_types() {
+                let outline: Outline<'_> = serde_json::from_slice(&row)?;
+                if !filter.may_match(&outline.kind) {
+                    page.next = outline.cursor(sequence);
+                    continue;
+                }
+            }
+            let event: Stored = serde_json::from_slice(&row)?;
             let is_taken = filter.matches(&event);
             if is_taken && filter.final_only && event.is_pending(head.finalized) {
                 return Ok(page);
