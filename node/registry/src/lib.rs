@@ -68,7 +68,7 @@ pub use follower::status::{Audit, AuditState, Completeness, Problem, RegistrySta
 pub use keeper::UNDO_BLOCKS;
 pub use keeper::counts::Counts;
 pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob};
-pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError};
+pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError, Summary};
 pub use state::apply::{Malformed, Outcome};
 pub use state::faults::ShareFault;
 pub use state::nobody::Nobody;

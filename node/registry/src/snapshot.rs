@@ -9,6 +9,7 @@ mod elsewhere;
 mod error;
 mod file;
 mod restore;
+mod summary;
 
 use std::fmt;
 use std::path::Path;
@@ -27,6 +28,7 @@ use crate::storage::db;
 
 pub use compare::{Difference, Differences};
 pub use error::SnapshotError;
+pub use summary::Summary;
 
 /// A result whose error is a [`SnapshotError`], unless another is named.
 type Result<T, E = SnapshotError> = std::result::Result<T, E>;
@@ -76,6 +78,34 @@ impl fmt::Display for RegistryName {
     }
 }
 
+/// A block that a database can go back to.
+struct Place {
+    of: RegistryName,
+    block: u64,
+    block_hash: Option<Root>,
+    /// The way back from its last block, in the order in which to apply it.
+    undo: Vec<db::UndoRow>,
+}
+
+impl Place {
+    fn find(db: &RegistryDb, block: Option<u64>) -> Result<Self> {
+        let of = RegistryName::of_database(db)?.ok_or(SnapshotError::Empty)?;
+        let BlockRef { number: newest, hash } = db::load_cursor(db)?.ok_or(SnapshotError::Empty)?;
+        let wanted = block.unwrap_or(newest);
+        if wanted > newest || wanted < newest.saturating_sub(UNDO_BLOCKS) {
+            let oldest = newest.saturating_sub(UNDO_BLOCKS);
+            return Err(SnapshotError::Block { wanted, oldest, newest });
+        }
+        let known = db::load_undo_index(db)?;
+        let mut undo = Vec::new();
+        for (number, _) in known.range(wanted.saturating_add(1)..).rev() {
+            undo.extend(db::load_undo(db, *number)?.rows.into_iter().rev());
+        }
+        let block_hash = if wanted == newest { Some(hash) } else { known.get(&wanted).copied() };
+        Ok(Self { of, block: wanted, block_hash, undo })
+    }
+}
+
 /// The state of the registry at a block.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
@@ -99,23 +129,13 @@ impl Snapshot {
     }
 
     fn of_database(db: &RegistryDb, block: Option<u64>) -> Result<Self> {
-        let of = RegistryName::of_database(db)?.ok_or(SnapshotError::Empty)?;
-        let BlockRef { number: newest, hash } = db::load_cursor(db)?.ok_or(SnapshotError::Empty)?;
+        let Place { of, block, block_hash, undo } = Place::find(db, block)?;
         let mut state = db::load_state(db)?;
-        let wanted = block.unwrap_or(newest);
-        if wanted > newest || wanted < newest.saturating_sub(UNDO_BLOCKS) {
-            let oldest = newest.saturating_sub(UNDO_BLOCKS);
-            return Err(SnapshotError::Block { wanted, oldest, newest });
+        for row in &undo {
+            let change = db::undo_change(&state, row)?;
+            state.apply_change(&change);
         }
-        let known = db::load_undo_index(db)?;
-        for (number, _) in known.range(wanted.saturating_add(1)..).rev() {
-            for row in db::load_undo(db, *number)?.rows.iter().rev() {
-                let change = db::undo_change(&state, row)?;
-                state.apply_change(&change);
-            }
-        }
-        let block_hash = if wanted == newest { Some(hash) } else { known.get(&wanted).copied() };
-        Ok(Self::new(of, wanted, block_hash, state))
+        Ok(Self::new(of, block, block_hash, state))
     }
 
     fn new(of: RegistryName, block: u64, block_hash: Option<Root>, mut state: State) -> Self {

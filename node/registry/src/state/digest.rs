@@ -11,28 +11,34 @@ use types::Root;
 use crate::state::State;
 
 /// The hash state after all rows, before the block number. Cached until a row changes.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct RowsDigest(Sha256);
 
 impl RowsDigest {
     pub(crate) fn of(state: &State) -> Self {
-        let mut hasher = Sha256::new();
-        table(&mut hasher, state.operators.values().map(AsRef::as_ref));
-        table(&mut hasher, state.validators.values().map(AsRef::as_ref));
-        table(&mut hasher, state.owners.values());
-        Self(hasher)
+        let mut digest = Self::default();
+        digest.add_table(state.operators.values().map(AsRef::as_ref));
+        digest.add_table(state.validators.values().map(AsRef::as_ref));
+        digest.add_table(state.owners.values());
+        digest
+    }
+
+    fn add_table<'a, R: Encode + 'a>(&mut self, rows: impl ExactSizeIterator<Item = &'a R>) {
+        self.begin_table(rows.len());
+        rows.for_each(|row| self.add_row(&row.as_ssz_bytes()));
+    }
+
+    pub(crate) fn begin_table(&mut self, rows: usize) {
+        self.0.update(u64::try_from(rows).unwrap_or(u64::MAX).to_le_bytes());
+    }
+
+    pub(crate) fn add_row(&mut self, ssz: &[u8]) {
+        self.0.update(ssz);
     }
 
     pub(crate) fn at(&self, block: u64) -> Root {
         let mut hasher = self.0.clone();
         hasher.update(block.to_le_bytes());
         Root::from(<[u8; 32]>::from(hasher.finalize()))
-    }
-}
-
-fn table<'a, R: Encode + 'a>(hasher: &mut Sha256, rows: impl ExactSizeIterator<Item = &'a R>) {
-    hasher.update(u64::try_from(rows.len()).unwrap_or(u64::MAX).to_le_bytes());
-    for row in rows {
-        hasher.update(row.as_ssz_bytes());
     }
 }

@@ -31,6 +31,20 @@ pub(crate) struct UndoRow {
     value: Vec<u8>,
 }
 
+impl UndoRow {
+    /// Its key and earlier value, if it is a row of `table`.
+    pub(crate) fn in_table(&self, table: RegistryTable) -> Option<(&[u8], Option<&[u8]>)> {
+        let own = match self.table {
+            OPERATORS => RegistryTable::Operators,
+            VALIDATORS => RegistryTable::Validators,
+            SHARES => RegistryTable::Shares,
+            OWNERS => RegistryTable::Owners,
+            _ => return None,
+        };
+        (own == table).then(|| (self.key.as_slice(), self.was_present.then_some(self.value.as_slice())))
+    }
+}
+
 const OPERATORS: u8 = 1;
 const VALIDATORS: u8 = 2;
 const SHARES: u8 = 3;

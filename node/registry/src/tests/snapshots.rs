@@ -44,6 +44,11 @@ async fn a_running_node_is_read_at_any_of_its_last_blocks() {
     assert_eq!(Some(of_dir(dir.path()).digest()), status.digest);
     let again = Snapshot::of_data_folder(dir.path(), Some(before.block)).unwrap();
     assert_eq!(again.digest(), before.digest());
+    // Going back takes an operator away, and brings a validator back.
+    for snapshot in [again, of_dir(dir.path())] {
+        let summary = crate::Summary::of_data_folder(dir.path(), Some(snapshot.block)).unwrap();
+        assert_eq!(summary, snapshot.summary());
+    }
     for out_of_reach in [1, before.block + 9] {
         let refused = Snapshot::of_data_folder(dir.path(), Some(out_of_reach));
         assert!(matches!(refused, Err(SnapshotError::Block { .. })), "{out_of_reach}");

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use registry::Summary;
 use serde::Serialize;
 
 use super::{Place, Shown};
@@ -52,7 +53,7 @@ struct NodeDigest {
 
 pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
     if args.block.is_some() || args.place.data_dir()?.is_some() {
-        let shown = Shown::of(&args.place.read(args.block)?);
+        let shown = Shown::of(Summary::of_data_folder(&args.place.required_data_dir()?, args.block)?);
         return out.result(&shown, &shown);
     }
     let place = PlaceArgs {

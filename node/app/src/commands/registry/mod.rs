@@ -9,10 +9,10 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use common::words::plural;
-use registry::Snapshot;
+use registry::{Snapshot, Summary};
 use serde::Serialize;
 
-use crate::commands::node_args::locate;
+use crate::commands::node_args::{default_config, locate, none_with};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -45,8 +45,9 @@ pub async fn run(command: RegistryCommand, out: Output) -> anyhow::Result<()> {
 /// Node selection.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Place {
-    /// Configuration of the node
-    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    /// Configuration of the node [default: the file that `init` wrote]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection", hide_default_value = true)]
+    #[arg(default_value = default_config(), default_value_ifs = none_with(["api_url", "data_dir", "snapshot"]))]
     pub config: Option<PathBuf>,
     /// Data directory (`data_dir` in the configuration); the node may be running
     #[arg(long, value_name = "DIR", help_heading = "Node selection")]
@@ -64,8 +65,11 @@ impl Place {
     }
 
     fn read(&self, block: Option<u64>) -> anyhow::Result<Snapshot> {
-        let dir = self.data_dir()?.ok_or_else(|| usage("no node specified: pass --config or --data-dir"))?;
-        Ok(Snapshot::of_data_folder(&dir, block)?)
+        Ok(Snapshot::of_data_folder(&self.required_data_dir()?, block)?)
+    }
+
+    fn required_data_dir(&self) -> anyhow::Result<PathBuf> {
+        self.data_dir()?.ok_or_else(|| usage("no node specified: pass --config or --data-dir"))
     }
 }
 
@@ -84,17 +88,17 @@ struct Shown {
 }
 
 impl Shown {
-    fn of(snapshot: &Snapshot) -> Self {
+    fn of(summary: Summary) -> Self {
         Self {
-            network: snapshot.of.network.clone(),
-            chain_id: snapshot.of.chain_id,
-            contract: snapshot.of.contract.to_string(),
-            block: snapshot.block,
-            block_hash: snapshot.block_hash.map(|hash| hash.to_string()),
-            digest: snapshot.digest().to_string(),
-            operators: snapshot.operators(),
-            validators: snapshot.validators(),
-            owners: snapshot.owners(),
+            network: summary.of.network,
+            chain_id: summary.of.chain_id,
+            contract: summary.of.contract.to_string(),
+            block: summary.block,
+            block_hash: summary.block_hash.map(|hash| hash.to_string()),
+            digest: summary.digest.to_string(),
+            operators: summary.operators,
+            validators: summary.validators,
+            owners: summary.owners,
         }
     }
 }

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::Shown;
 use super::verify::read_file;
-use crate::commands::node_args::load_config;
+use crate::commands::node_args::{default_config, load_config};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -36,9 +36,9 @@ pub struct RestoreArgs {
     /// The snapshot
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// Configuration of the node, which must not be running
-    #[arg(long, value_name = "FILE")]
-    pub config: PathBuf,
+    /// Configuration of the node, which must not be running [default: the file that `init` wrote]
+    #[arg(long, value_name = "FILE", default_value = default_config(), hide_default_value = true)]
+    pub config: Option<PathBuf>,
     /// Refuse the snapshot unless it has this digest
     #[arg(long, value_name = "0xDIGEST")]
     pub digest: Option<types::Root>,
@@ -52,7 +52,7 @@ struct Restored {
 }
 
 pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
-    let config = load_config(Some(&args.config))?.config;
+    let config = load_config(args.config.as_deref())?.config;
     let rules = rules(&config)?;
     let snapshot = read_file(&args.file)?;
     let digest = snapshot.digest();
@@ -70,7 +70,7 @@ pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
         anyhow::Error::new(cause)
             .context(format!("cannot write to {shown}: check the directory and its permissions"))
     })?;
-    let restored = Restored { data_dir: config.data_dir, state: Shown::of(&snapshot) };
+    let restored = Restored { data_dir: config.data_dir, state: Shown::of(snapshot.summary()) };
     let text = format!(
         "{}\nrestored to {}: duties start once the node has synced the contract's logs itself",
         restored.state,

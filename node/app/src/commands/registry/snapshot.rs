@@ -42,6 +42,6 @@ pub(super) fn run(args: &SnapshotArgs, out: Output) -> anyhow::Result<()> {
     let mut content = Vec::new();
     snapshot.write(&mut content)?;
     write_new_secret(&args.out, &content)?;
-    let written = Written { file: &args.out, state: Shown::of(&snapshot) };
+    let written = Written { file: &args.out, state: Shown::of(snapshot.summary()) };
     out.result(&written, format_args!("{}\nwritten to  {}", written.state, args.out.display()))
 }
