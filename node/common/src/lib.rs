@@ -5,6 +5,7 @@ mod backoff;
 #[cfg(feature = "server")]
 pub mod connections;
 pub mod credentials;
+pub mod escape;
 pub mod files;
 pub mod hex_key;
 #[cfg(feature = "client")]
@@ -16,6 +17,7 @@ mod report;
 mod safe_url;
 pub mod secrets;
 pub mod sync;
+pub mod table;
 pub mod text;
 pub mod time;
 #[cfg(feature = "client")]

@@ -33,9 +33,7 @@ impl DutyPhase {
     pub const fn description(self) -> &'static str {
         match self {
             Self::Schedule => "the duty is planned and started",
-            Self::PreConsensus => {
-                "the operators sign what consensus needs first: the RANDAO reveal or selection proof"
-            }
+            Self::PreConsensus => "the operators exchange the duty's first partial signatures",
             Self::Beacon => "the local beacon node supplies the value for consensus",
             Self::Consensus => "the committee agrees on one value",
             Self::Vault => "the local share signs, if slashing protection permits it",
@@ -169,13 +167,13 @@ impl FailureReason {
                 "The owner removed the validator, or requested its exit again in a later epoch, before this exit was complete."
             }
             Self::PreSignaturesMissing => {
-                "Too few operators sent their partial signature for the selection proof or RANDAO reveal, so the duty could not start."
+                "Too few operators sent their first partial signature, so the duty could not go on."
             }
             Self::PreSignaturesDisagree => {
                 "Enough operators signed before consensus, but they did not all sign the same data."
             }
             Self::PreSignaturesInvalid => {
-                "Enough operators sent a partial signature for the selection proof or RANDAO reveal, but too many of the signatures are invalid."
+                "Enough operators sent their first partial signature, but too many of the signatures are invalid."
             }
             Self::NoAttestationData => {
                 "None of this node's beacon nodes returned attestation data or payload attestation data in time."

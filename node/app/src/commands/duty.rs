@@ -1,11 +1,12 @@
 //! `capstan duty` and `capstan duties`: what happened to duties, and why.
 
 use clap::Args;
-use journal::DutyRole;
+use journal::{DutyRole, Selection};
 use types::Slot;
 
 use crate::exit::usage;
-use crate::ledger::digest::{Digest, Filter, Validator};
+use crate::ledger::digest::{DigestBuilder, Listing, Validator, selection};
+use crate::ledger::progress::LateProgress;
 use crate::ledger::report::Report;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -104,11 +105,9 @@ fn parse_role(text: &str) -> Result<DutyRole, UnknownRole> {
 /// No node can be asked, or nothing is recorded of that slot.
 pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
     let (source, slot) = (Source::open(&args.place, out).await?, Slot(args.slot));
-    let records = source.records(slot, slot).await?;
-    let is_empty = records.is_empty();
-    let filter = Filter { validators: args.validator.clone(), role: args.role, ..Filter::default() };
-    let records: Vec<_> = records.into_iter().filter(|record| filter.is_about(record)).collect();
+    let records = source.of_slot(slot, &selection(&args.validator, args.role)).await?;
     if records.is_empty() {
+        let is_empty = source.of_slot(slot, &Selection::default()).await?.is_empty();
         let newest = source.newest().await?;
         anyhow::bail!(no_records_message(slot, newest, is_empty, &source.name()));
     }
@@ -147,13 +146,15 @@ pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
     if to.get().saturating_sub(from.get()) >= MAX_SLOTS {
         return Err(usage(format!("slot range {from} to {to} exceeds {MAX_SLOTS} slots: split the range")));
     }
-    let filter = Filter {
-        validators: args.validator.clone(),
-        role: args.role,
-        failed: args.failed,
-        warned: args.warned,
+    let mut digest =
+        DigestBuilder::new(Listing { failed: args.failed, warned: args.warned, limit: args.limit });
+    let mut progress = LateProgress::new(out, "slots read", to.get() - from.get() + 1);
+    let take = |records: Vec<_>, reached: Slot| {
+        records.into_iter().for_each(|record| digest.add(record));
+        progress.reach(reached.get() - from.get() + 1);
     };
-    let records = source.records(from, to).await?;
-    let digest = Digest::new((from, to), source.name(), records, &filter, args.limit);
+    source.visit((from, to), &selection(&args.validator, args.role), take).await?;
+    drop(progress);
+    let digest = digest.finish((from, to), source.name());
     out.result(&digest, &digest)
 }

@@ -1,10 +1,12 @@
 //! `capstan validators`: the state of each of this operator's validators.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use common::table::{WIDTH, wrap};
 use common::words::{listed, plural};
 
 use crate::ledger::source::{PlaceArgs, Source};
@@ -77,15 +79,23 @@ impl fmt::Display for Listed<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let api::Validators { validators, total, next } = self.0;
         f.write_str(&plural(*total, "validator"))?;
+        // A key leaves no room for the rest of its line, so what validators share is said once, above them.
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
         for one in validators {
-            let index = one.index.map_or_else(|| "-".to_owned(), |index| index.to_string());
-            write!(f, "\n{}  {index:>8}  {:<14}  {}", one.public_key, one.state, one.because)?;
-            if let Some(owner) = &one.owner {
-                write!(f, " (owner {owner}, operators {})", listed(&one.operators))?;
+            groups.entry((&one.state, &one.because, &one.owner, &one.operators)).or_default().push(one);
+        }
+        for ((state, because, owner, operators), members) in groups {
+            let whose =
+                owner.as_ref().map(|owner| format!(" (owner {owner}, operators {})", listed(operators)));
+            let heading = format!("{state}: {because}{}", whose.unwrap_or_default());
+            write!(f, "\n\n{}", wrap(&heading, WIDTH).join("\n"))?;
+            for one in members {
+                let index = one.index.map_or_else(|| "-".to_owned(), |index| index.to_string());
+                write!(f, "\n  {}  {index:>8}", one.public_key)?;
             }
         }
         match next {
-            Some(next) => write!(f, "\nmore: --after {next}"),
+            Some(next) => write!(f, "\n\nmore: --after {next}"),
             None => Ok(()),
         }
     }

@@ -3,25 +3,24 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use common::table::{Column, Table};
 use duty::{FailureReason, Warning};
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome, Selection};
 use serde::Serialize;
 use types::{PublicKeyBytes, Slot, ValidatorIndex};
 
-use super::common::in_common;
+use super::common::{Failures, increment};
 use super::words::{duties, seconds};
 
-/// Duty filter.
-#[derive(Debug, Clone, Default)]
-pub struct Filter {
-    /// Only these validators; all if empty.
-    pub validators: Vec<Validator>,
-    /// Only this kind of duty.
-    pub role: Option<DutyRole>,
+/// Which of the duties in a summary are listed.
+#[derive(Debug, Clone, Copy)]
+pub struct Listing {
     /// Only failed duties.
     pub failed: bool,
     /// Only duties with warnings.
     pub warned: bool,
+    /// At most this many, the latest.
+    pub limit: usize,
 }
 
 /// A validator, by index or by key.
@@ -54,19 +53,21 @@ impl std::str::FromStr for Validator {
     }
 }
 
-impl Filter {
-    /// Whether the record matches the validator and role filters.
-    #[must_use]
-    pub fn is_about(&self, record: &DutyRecord) -> bool {
-        let is_theirs = |validator: &Validator| match validator {
-            Validator::Index(index) => *index == record.validator_index,
-            Validator::Key(key) => *key == record.public_key,
+/// Selects the duties of these validators, or of all if there are none.
+#[must_use]
+pub fn selection(validators: &[Validator], role: Option<DutyRole>) -> Selection {
+    let mut selection = Selection { roles: role.into_iter().collect(), ..Selection::default() };
+    for validator in validators {
+        match validator {
+            Validator::Index(index) => selection.indices.insert(*index),
+            Validator::Key(key) => selection.keys.insert(*key),
         };
-        (self.validators.is_empty() || self.validators.iter().any(is_theirs))
-            && self.role.is_none_or(|role| role == record.role)
     }
+    selection
+}
 
-    fn is_listed(&self, record: &DutyRecord) -> bool {
+impl Listing {
+    fn admits(self, record: &DutyRecord) -> bool {
         (!self.failed || record.outcome == Outcome::Failed) && (!self.warned || !record.warnings.is_empty())
     }
 }
@@ -83,7 +84,7 @@ pub struct Count {
 }
 
 /// A summary of a range's duties.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct Digest {
     /// The first slot.
     pub from_slot: Slot,
@@ -115,64 +116,84 @@ pub struct Digest {
     pub left_out: usize,
 }
 
-impl Digest {
-    /// Sums up the records of these slots and shows at most `limit` of them.
+/// Sums up records one by one, in any order of slots, and keeps only those that are listed.
+pub struct DigestBuilder {
+    listing: Listing,
+    /// Only its counts are set.
+    digest: Digest,
+    reasons: BTreeMap<String, usize>,
+    warnings: BTreeMap<String, usize>,
+    failures: Failures,
+    /// By slot and arrival.
+    listed: BTreeMap<(Slot, usize), DutyRecord>,
+    arrived: usize,
+}
+
+impl DigestBuilder {
+    /// A summary of no duties.
     #[must_use]
-    pub fn new(
-        (from_slot, to_slot): (Slot, Slot),
-        source: String,
-        mut records: Vec<DutyRecord>,
-        filter: &Filter,
-        limit: usize,
-    ) -> Self {
-        records.retain(|record| filter.is_about(record));
-        let count = |outcome| records.iter().filter(|record| record.outcome == outcome).count();
-        let (submitted, failed, running) =
-            (count(Outcome::Submitted), count(Outcome::Failed), count(Outcome::Running));
-        let reasons = tally(records.iter().filter_map(|record| record.reason.as_deref()), |name| {
-            FailureReason::from_name(name).map(FailureReason::description)
-        });
-        let common = in_common(&records);
-        let warnings =
-            tally(records.iter().flat_map(|record| &record.warnings).map(String::as_str), |name| {
-                Warning::from_name(name).map(Warning::description)
-            });
-        let (not_selected, included) =
-            (count(Outcome::NotSelected), records.iter().filter(|record| record.included.is_some()).count());
-        records.retain(|record| filter.is_listed(record));
-        let left_out = records.len().saturating_sub(limit);
+    pub fn new(listing: Listing) -> Self {
         Self {
+            listing,
+            digest: Digest::default(),
+            reasons: BTreeMap::new(),
+            warnings: BTreeMap::new(),
+            failures: Failures::default(),
+            listed: BTreeMap::new(),
+            arrived: 0,
+        }
+    }
+
+    /// Counts a record.
+    pub fn add(&mut self, record: DutyRecord) {
+        let digest = &mut self.digest;
+        increment(match record.outcome {
+            Outcome::Submitted => &mut digest.submitted,
+            Outcome::Failed => &mut digest.failed,
+            Outcome::Running => &mut digest.running,
+            Outcome::NotSelected => &mut digest.not_selected,
+        });
+        if record.included.is_some() {
+            increment(&mut digest.included);
+        }
+        record.reason.iter().for_each(|name| increment(self.reasons.entry(name.clone()).or_default()));
+        record.warnings.iter().for_each(|name| increment(self.warnings.entry(name.clone()).or_default()));
+        self.failures.add(&record);
+        increment(&mut self.arrived);
+        if self.listing.admits(&record) {
+            self.listed.insert((record.slot, self.arrived), record);
+        }
+        if self.listed.len() > self.listing.limit {
+            self.listed.pop_first();
+            increment(&mut digest.left_out);
+        }
+    }
+
+    /// The summary of these slots.
+    #[must_use]
+    pub fn finish(self, (from_slot, to_slot): (Slot, Slot), source: String) -> Digest {
+        let Digest { submitted, failed, running, .. } = self.digest;
+        Digest {
             from_slot,
             to_slot,
             source,
             scheduled: submitted.saturating_add(failed).saturating_add(running),
-            submitted,
-            failed,
-            running,
-            not_selected,
-            included,
-            reasons,
-            common,
-            warnings,
-            duties: records.split_off(left_out),
-            left_out,
+            reasons: tally(self.reasons, |name| {
+                FailureReason::from_name(name).map(FailureReason::description)
+            }),
+            common: self.failures.in_common(),
+            warnings: tally(self.warnings, |name| Warning::from_name(name).map(Warning::description)),
+            duties: self.listed.into_values().collect(),
+            ..self.digest
         }
     }
 }
 
-fn tally<'a>(
-    names: impl Iterator<Item = &'a str>,
-    meaning: impl Fn(&str) -> Option<&'static str>,
-) -> Vec<Count> {
-    let mut counts = BTreeMap::<&str, usize>::new();
-    for name in names {
-        let count = counts.entry(name).or_default();
-        *count = count.saturating_add(1);
-    }
-    let row = |(name, count): (&str, usize)| Count {
-        name: name.to_owned(),
+fn tally(counts: BTreeMap<String, usize>, meaning: impl Fn(&str) -> Option<&'static str>) -> Vec<Count> {
+    let row = |(name, count): (String, usize)| Count {
+        meaning: meaning(&name).unwrap_or("Unknown to this version of Capstan."),
+        name,
         count,
-        meaning: meaning(name).unwrap_or("Unknown to this version of Capstan."),
     };
     let mut rows: Vec<Count> = counts.into_iter().map(row).collect();
     rows.sort_by_key(|row| std::cmp::Reverse(row.count));
@@ -196,12 +217,8 @@ impl Display for Digest {
         if self.duties.is_empty() {
             return Ok(());
         }
-        writeln!(f, "\n{}", HEADER.map(|(title, width)| format!("{title:width$}")).join("  ").trim_end())?;
-        for record in &self.duties {
-            let cells = cells(record);
-            let row = HEADER.iter().zip(cells).map(|((_, width), cell)| format!("{cell:width$}"));
-            writeln!(f, "{}", row.collect::<Vec<_>>().join("  ").trim_end())?;
-        }
+        let rows = self.duties.iter().map(|record| cells(record).to_vec()).collect();
+        write!(f, "\n{}", Table::new(3, HEADER.map(Column::text).into(), rows))?;
         if self.left_out > 0 {
             writeln!(f, "{} older duties are not shown: raise --limit to see more", self.left_out)?;
         }
@@ -219,16 +236,7 @@ fn write_counts(f: &mut fmt::Formatter<'_>, title: &str, counts: &[Count]) -> fm
     Ok(())
 }
 
-const HEADER: [(&str, usize); 8] = [
-    ("slot", 8),
-    ("duty", 27),
-    ("validator", 9),
-    ("outcome", 12),
-    ("sent", 8),
-    ("accepted", 8),
-    ("block", 8),
-    ("why", 0),
-];
+const HEADER: [&str; 8] = ["slot", "duty", "validator", "outcome", "sent", "accepted", "block", "why"];
 
 fn cells(record: &DutyRecord) -> [String; 8] {
     let reason = record.reason.iter().map(String::as_str);

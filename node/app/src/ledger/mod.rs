@@ -12,6 +12,7 @@ pub mod account;
 mod common;
 pub mod digest;
 pub(crate) mod endpoint;
+pub(crate) mod progress;
 pub mod reasons;
 pub mod report;
 mod rounds;

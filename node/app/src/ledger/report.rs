@@ -3,13 +3,14 @@
 //!
 //! Validators of one committee whose duties went the same way are grouped.
 
+use std::collections::HashMap;
 use std::fmt::{self, Display};
 
 use common::words::{list, named};
 use duty::{DutyPhase, FailureReason, Warning};
 use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, StartCause};
 use serde::Serialize;
-use types::{OperatorId, Slot};
+use types::{CommitteeId, OperatorId, Slot};
 
 use super::account::{Account, Late, Missing, Step, reason};
 use super::rounds::rounds;
@@ -85,13 +86,16 @@ impl Report {
 
     fn groups(&self) -> Vec<Vec<&ExplainedDuty>> {
         let mut groups: Vec<Vec<&ExplainedDuty>> = Vec::new();
+        // Each committee's groups, by their first duty and their place.
+        let mut places = HashMap::<CommitteeId, Vec<(&ExplainedDuty, usize)>>::new();
         for explained in &self.duties {
-            let group = groups
-                .iter_mut()
-                .find(|group| group.first().is_some_and(|first| first.has_same_report(explained)));
-            match group {
-                Some(group) => group.push(explained),
-                None => groups.push(vec![explained]),
+            let known = places.entry(explained.record.committee_id).or_default();
+            let alike = known.iter().find(|(first, _)| first.has_same_report(explained));
+            if let Some(group) = alike.and_then(|(_, place)| groups.get_mut(*place)) {
+                group.push(explained);
+            } else {
+                known.push((explained, groups.len()));
+                groups.push(vec![explained]);
             }
         }
         // List failed duties first.
@@ -396,7 +400,7 @@ fn advice_lines(explained: &ExplainedDuty) -> Vec<String> {
     let record = &explained.record;
     lines.extend(faults(record).iter().map(|fault| advice_for_block(record, fault)));
     if record.outcome == Outcome::Failed && !explained.account.missing.is_empty() && is_cut_off(record) {
-        lines.insert(0, "No other operator was heard: they are all down, or this node is disconnected. Check peers in /v1/status first.".to_owned());
+        lines.insert(0, "No other operator was heard in this duty: they took no part, or this node is disconnected. `capstan status` shows who is online.".to_owned());
     }
     if let Some(verdict) = waits::verdict(record, &explained.account) {
         lines.insert(0, verdict);

@@ -2,28 +2,34 @@
 
 use std::path::{Path, PathBuf};
 
+use api::DutiesQuery;
 use api_client::{Client, Method, RequestBuilder};
 use clap::Args;
 use daemon::config::NodeConfig;
 use daemon::databases::note_migration;
-use journal::{DutyLog, DutyRecord, LogError};
+use journal::{DutyLog, DutyRecord, LogError, Selection};
 use serde::de::DeserializeOwned;
 use store::{DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
 use super::endpoint::{Endpoint, is_about_access, parse_url, read_token_file};
-use crate::commands::node_args::locate;
+use crate::commands::node_args::{default_config, locate, none_with};
 use crate::exit::{decide, usage};
 use crate::output::Output;
 
 /// Max response bytes; far above the largest page of duty records.
 const MAX_ANSWER: usize = 1 << 30;
+/// Duty records in one page of a range: about 5 MB.
+const RECORDS_AT_ONCE: usize = 5_000;
+/// Most validators that a request names; the node takes 64 KiB of request line and headers.
+const MAX_NAMED: usize = 500;
 
 /// Which node.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PlaceArgs {
-    /// Configuration of the node, for its API address and data directory
-    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    /// Configuration of the node [default: the file that `init` wrote]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection", hide_default_value = true)]
+    #[arg(default_value = default_config(), default_value_ifs = none_with(["api_url", "data_dir"]))]
     pub config: Option<PathBuf>,
     /// API URL of a running node [default: http://127.0.0.1:16000]
     #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with = "data_dir")]
@@ -181,30 +187,57 @@ impl Source {
         }
     }
 
-    /// Every record of these slots, both ends included, in the order of slots.
+    /// The selected records of one slot.
     ///
     /// # Errors
     /// The node does not answer, or the journal cannot be read.
-    pub async fn records(&self, from: Slot, to: Slot) -> anyhow::Result<Vec<DutyRecord>> {
-        let mut records = Vec::new();
-        let mut next = from.get();
-        while next <= to.get() {
-            let last = next.saturating_add(api::MAX_SLOTS.saturating_sub(1)).min(to.get());
-            match self {
-                Self::Node { .. } => {
-                    let path = format!("/v1/duties?from_slot={next}&to_slot={last}");
-                    records.extend(self.ask::<api::Duties>(&path).await?.duties);
-                }
-                Self::Journal { log, .. } => {
-                    for slot in next..=last {
-                        records.extend(log.of_slot(Slot(slot))?);
-                    }
-                }
-            }
-            let Some(following) = last.checked_add(1) else { break };
-            next = following;
+    pub async fn of_slot(&self, slot: Slot, selection: &Selection) -> anyhow::Result<Vec<DutyRecord>> {
+        match self {
+            Self::Node { .. } => Ok(self.page(&duties_query(slot, slot, selection), selection).await?.duties),
+            Self::Journal { log, .. } => Ok(log.select(slot, selection)?),
         }
-        Ok(records)
+    }
+
+    /// Passes the selected records of these slots, both ends included, to `take`: a page at a time, in the
+    /// order of slots, and with the slot that has been reached.
+    ///
+    /// # Errors
+    /// The node does not answer, or the journal cannot be read.
+    pub async fn visit(
+        &self,
+        (from, to): (Slot, Slot),
+        selection: &Selection,
+        mut take: impl FnMut(Vec<DutyRecord>, Slot),
+    ) -> anyhow::Result<()> {
+        if let Self::Journal { log, .. } = self {
+            for slot in (from.get()..=to.get()).map(Slot) {
+                take(log.select(slot, selection)?, slot);
+            }
+            return Ok(());
+        }
+        for first in (from.get()..=to.get()).step_by(usize::try_from(api::MAX_SLOTS)?).map(Slot) {
+            let last = first.saturating_add(api::MAX_SLOTS - 1).min(to);
+            let mut query =
+                DutiesQuery { limit: Some(RECORDS_AT_ONCE), ..duties_query(first, last, selection) };
+            loop {
+                let api::Duties { duties, next, .. } = self.page(&query, selection).await?;
+                take(duties, if next.is_some() { first } else { last });
+                if next.is_none() {
+                    break;
+                }
+                anyhow::ensure!(next != query.after, "the node repeats a page of duties: check --api-url");
+                query.after = next;
+            }
+        }
+        Ok(())
+    }
+
+    async fn page(&self, query: &DutiesQuery, selection: &Selection) -> anyhow::Result<api::Duties> {
+        let mut page: api::Duties =
+            self.send(Method::GET, "/v1/duties", |request| request.query(query)).await?;
+        // The query cannot state every selection, and an older node ignores `validators`.
+        page.duties.retain(|record| selection.admits(record));
+        Ok(page)
     }
 
     /// The validators that fit these parameters of `/v1/validators`.
@@ -239,6 +272,20 @@ impl Source {
             anyhow::bail!("this request needs a running node: it cannot be answered from the duty journal")
         };
         Ok(client.send(method, path, complete).await?)
+    }
+}
+
+/// A request for at least the selected records of these slots.
+fn duties_query(from: Slot, to: Slot, selection: &Selection) -> DutiesQuery {
+    let indices = selection.indices.iter().map(ToString::to_string);
+    let names: Vec<_> = indices.chain(selection.keys.iter().map(ToString::to_string)).collect();
+    let role = selection.roles.first().filter(|_| selection.roles.len() == 1);
+    DutiesQuery {
+        from_slot: Some(from.get()),
+        to_slot: Some(to.get()),
+        validators: (1..=MAX_NAMED).contains(&names.len()).then(|| names.join(",")),
+        role: role.map(|role| role.name().to_owned()),
+        ..DutiesQuery::default()
     }
 }
 

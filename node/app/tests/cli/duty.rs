@@ -8,7 +8,7 @@ use api::{NodeView, Server, Status, Validator, ViewError};
 use axum::http::Uri;
 use axum::response::Redirect;
 use duty::FailureReason;
-use journal::{DutyLog, DutyRecord, Outcome};
+use journal::{DutyLog, DutyRecord, Outcome, Selection};
 use serde_json::Value;
 use test_support::http::{background, serve};
 use tokio::runtime::Runtime;
@@ -72,10 +72,14 @@ impl NodeView for Node {
 
 /// A running node, until the runtime is dropped.
 fn start(address: &str) -> (Runtime, SocketAddr) {
+    start_with(Node, address)
+}
+
+fn start_with(node: impl NodeView, address: &str) -> (Runtime, SocketAddr) {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let server = runtime.block_on(Server::bind(address.parse().unwrap())).unwrap();
     let address = server.address();
-    runtime.spawn(server.serve(Arc::new(Node), std::future::pending()));
+    runtime.spawn(server.serve(Arc::new(node), std::future::pending()));
     (runtime, address)
 }
 
@@ -143,6 +147,95 @@ fn a_running_node_is_asked() {
     assert_eq!((&failed["failed"], &failed["left_out"]), (&10.into(), &7.into()));
     assert_eq!(failed["duties"].as_array().unwrap().len(), 3);
     assert_eq!(failed["reasons"][0]["name"], "not_decided");
+}
+
+/// A node with 2,500 validators. Each slot has a duty of the first 100, which it gives only as a selection.
+struct LargeNode;
+
+impl NodeView for LargeNode {
+    async fn status(&self) -> Status {
+        Status { slot: 70, ..Status::default() }
+    }
+
+    fn validators(&self) -> Vec<Validator> {
+        let validator = |number: u64| Validator {
+            public_key: format!("0x{number:096x}"),
+            index: Some(1_000_000 + number),
+            state: "not_yet_active".to_owned(),
+            because: "a long cause ".repeat(12),
+            owner: Some(types::Address::ZERO.to_string()),
+            operators: (1_001..=1_013).collect(),
+            ..Validator::default()
+        };
+        (0..2_500).map(validator).collect()
+    }
+
+    fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
+        Box::new(std::iter::once(api::RegisteredValidator {
+            public_key: PublicKeyBytes([0xee; 48]),
+            owner: types::Address::ZERO,
+            operators: vec![5, 6, 7, 8],
+            liquidated: false,
+            graffiti: String::new(),
+            on_chain: None,
+        }))
+    }
+
+    fn duties(&self, _: Slot) -> Result<Vec<DutyRecord>, ViewError> {
+        Ok(Vec::new())
+    }
+
+    fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, ViewError> {
+        // Later slots stand for a journal that must not be read whole.
+        if slot > Slot(1_000) && selection.indices.is_empty() && selection.keys.is_empty() {
+            return Err(ViewError("every validator's records were asked for".into()));
+        }
+        Ok((0..100).map(|validator| record(slot, validator)).filter(|one| selection.admits(one)).collect())
+    }
+}
+
+#[test]
+fn a_range_comes_in_pages_and_its_filters_reach_the_journal() {
+    let place = Place::new();
+    let (_node, address) = start_with(LargeNode, "127.0.0.1:0");
+    let ask = |words: String| {
+        place.json(&format!("duties --api-url http://{address} {words}").split(' ').collect::<Vec<_>>())
+    };
+    let all = ask("--from-slot 1 --to-slot 70".to_owned());
+    assert_eq!([&all["submitted"], &all["failed"], &all["left_out"]], [3_500, 3_500, 6_960]);
+    let key = PublicKeyBytes([7; 48]);
+    let two = ask(format!("--from-slot 2001 --to-slot 2070 --validator 6 --validator {key} --role attester"));
+    assert_eq!([&two["submitted"], &two["failed"]], [70, 70]);
+}
+
+#[test]
+fn a_report_has_all_validators_of_the_node_and_no_others() {
+    let place = Place::new();
+    let (_node, address) = start_with(LargeNode, "127.0.0.1:0");
+    place.json(&[
+        "report",
+        "--api-url",
+        &format!("http://{address}"),
+        "--to-slot",
+        "1",
+        "--out",
+        "report.tar",
+    ]);
+    let mut tar = std::process::Command::new("tar");
+    let listed = tar.arg("-xOf").arg(place.path("report.tar")).arg("capstan-report/validators.json").output();
+    let listed = String::from_utf8(listed.unwrap().stdout).unwrap();
+    let found: api::Validators = serde_json::from_str(&listed).unwrap();
+    assert!(found.validators.iter().map(|one| one.index).eq((1_000_000..1_002_500).map(Some)));
+    assert_eq!((found.total, found.next), (2_500, None));
+    assert!(!listed.contains("eeeeeeee"));
+}
+
+#[test]
+fn the_list_of_validators_fits_a_terminal() {
+    let (_node, address) = start_with(LargeNode, "127.0.0.1:0");
+    let told = Place::new().run(&["validators", "--api-url", &format!("http://{address}")]).stdout;
+    assert!(told.lines().all(|line| line.len() <= 120), "{told}");
+    assert!(told.contains(&format!("0x{:096x}   1000099", 99)) && told.contains("1013"), "{told}");
 }
 
 #[test]

@@ -42,8 +42,12 @@ impl Part {
 
     /// A JSON Lines part.
     pub(super) fn lines(holds: impl Into<String>, values: &[impl Serialize]) -> anyhow::Result<Self> {
-        let lines = values.iter().map(|value| serde_json::to_string(value).map(|line| line + "\n"));
-        Ok(Self::new(holds, Content::Json(lines.collect::<Result<_, _>>()?)))
+        Ok(Self::of_lines(holds, json_lines(values)?))
+    }
+
+    /// A part of what [`json_lines`] gave.
+    pub(super) fn of_lines(holds: impl Into<String>, lines: String) -> Self {
+        Self::new(holds, Content::Json(lines))
     }
 
     /// Creates an unredacted part; never for free text.
@@ -56,6 +60,10 @@ impl Part {
         self.notes.extend(notes);
         self
     }
+}
+
+pub(super) fn json_lines(values: &[impl Serialize]) -> serde_json::Result<String> {
+    values.iter().map(|value| serde_json::to_string(value).map(|line| line + "\n")).collect()
 }
 
 /// What a report holds and lacks.

@@ -72,7 +72,7 @@ impl Destination {
                     .write_all(tar)
                     .and_then(|()| stdout.flush())
                     .context("cannot write to standard output")?;
-                out.note(format_args!("wrote the report to standard output ({size})\n{summary}"));
+                out.note_lines(format_args!("wrote the report to standard output ({size})\n{summary}"));
                 return Ok(());
             }
             Self::File(path) => write(path.clone()).context(ELSEWHERE)?,

@@ -8,14 +8,15 @@ use anyhow::{Context, Result, bail};
 use api_client::Method;
 use common::words::plural;
 use events::{EventLog, Page, Start};
-use journal::{DutyLog, DutyRecord};
+use journal::{DutyLog, DutyRecord, Selection};
 use store::{Archive, DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
-use super::contents::{Contents, Part};
+use super::contents::{Contents, Part, json_lines};
 use super::{ReportSource, disks, run_with_timeout};
 use crate::exit::usage;
-use crate::ledger::digest::{Digest, Filter};
+use crate::ledger::digest::{Digest, DigestBuilder, Listing};
+use crate::ledger::progress::LateProgress;
 use crate::ledger::source::Source;
 
 const DEFAULT_SLOTS: u64 = 256;
@@ -24,8 +25,8 @@ const MAX_SLOTS: u64 = 8_192;
 const MAX_BYTES: usize = 64 * 1024 * 1024;
 /// Slots per request to a running node: few, to spare its duties.
 const SLOTS_AT_ONCE: u64 = 16;
-/// Max duties in the summary.
-const LISTED: usize = 40;
+/// The duties in the summary.
+const LISTING: Listing = Listing { failed: false, warned: false, limit: 40 };
 const EVENTS: u64 = 5_000;
 const EVENTS_AT_ONCE: usize = 1_000;
 
@@ -60,9 +61,10 @@ impl Slots {
 }
 
 struct Duties {
-    records: Vec<DutyRecord>,
-    ends: (u64, u64),
-    source: &'static str,
+    /// The records as JSON Lines, which take less room than the records themselves.
+    lines: String,
+    count: usize,
+    digest: Digest,
     notes: Vec<String>,
 }
 
@@ -71,7 +73,7 @@ pub(super) async fn collect(subject: &ReportSource, slots: Slots, contents: &mut
     if let Ok((node, status)) = &subject.node {
         // Until a beacon node has answered, a node may not know the slot.
         let newest = Some(status.slot).filter(|slot| *slot > 0);
-        duties = Some(read_duties(node, slots, newest, subject.database_timeout()).await);
+        duties = Some(read_duties(subject, node, slots, newest).await);
         let page = async |start: Start| {
             let query = [("after", start.to_string()), ("limit", EVENTS_AT_ONCE.to_string())];
             node.send(Method::GET, "/v1/events", |request| request.query(&query)).await
@@ -93,12 +95,11 @@ pub(super) async fn collect(subject: &ReportSource, slots: Slots, contents: &mut
         }
     };
     match duties {
-        Ok(Duties { records, ends: (from, to), source, notes }) => {
+        Ok(Duties { lines, count, digest, notes }) => {
+            let Digest { from_slot, to_slot, source, .. } = &digest;
             let holds =
-                format!("slots {from} to {to} from {source}: {}", plural(records.len(), "duty record"));
-            contents.add("duties.jsonl", Part::lines(holds, &records).map(|part| part.with_notes(notes)));
-            let digest =
-                Digest::new((Slot(from), Slot(to)), source.to_owned(), records, &Filter::default(), LISTED);
+                format!("slots {from_slot} to {to_slot} from {source}: {}", plural(count, "duty record"));
+            contents.add("duties.jsonl", Ok(Part::of_lines(holds, lines).with_notes(notes)));
             contents.add("duties.txt", Ok(Part::text("their summary", &digest)));
         }
         Err(error) => {
@@ -121,7 +122,7 @@ async fn read_journal(subject: &ReportSource, slots: Slots) -> Result<(Result<Du
     let (whole, archive) = (scratch.path().join("whole"), scratch.path().join("archive"));
     match open_copy(JournalDb::open_view, data_dir, &whole, timeout).await {
         Ok(db) => {
-            let duties = read_copy(db, data_dir, slots, timeout).await;
+            let duties = read_copy(subject, db, slots).await;
             let events = async {
                 let log = EventLog::open_existing(&whole)?;
                 read_events(async |start| Ok(log.read(start, &events::Filter::default(), EVENTS_AT_ONCE)?))
@@ -132,9 +133,9 @@ async fn read_journal(subject: &ReportSource, slots: Slots) -> Result<(Result<Du
         Err(error) => {
             let older = async {
                 let db = open_copy(JournalDb::open_archive_view, data_dir, &archive, timeout).await?;
-                read_copy(db, data_dir, slots, timeout).await
+                read_copy(subject, db, slots).await
             };
-            let Some(mut duties) = older.await.ok().filter(|duties| !duties.records.is_empty()) else {
+            let Some(mut duties) = older.await.ok().filter(|duties| duties.count > 0) else {
                 return Err(error);
             };
             duties.notes.push(format!("the newest duties are missing: {}", flatten_error(&error)));
@@ -154,21 +155,22 @@ async fn open_copy(
     run_with_timeout(timeout, "copying the journal", move || Ok(open(&from, &to)?)).await
 }
 
-async fn read_copy(db: JournalDb, data_dir: &Path, slots: Slots, timeout: Duration) -> Result<Duties> {
+async fn read_copy(subject: &ReportSource, db: JournalDb, slots: Slots) -> Result<Duties> {
     let (archive, log) = (db.archive(), DutyLog::new(Arc::new(db)));
     // The search for the newest record may meet a damaged file.
     let end_of_archive =
         || Some(archive.files().ok()?.last_key_value()?.0.saturating_add(Archive::SLOTS - 1));
     let newest = log.newest().map_or_else(|_| end_of_archive(), |newest| newest.map(Slot::get));
-    read_duties(&Source::Journal { log, folder: data_dir.to_owned() }, slots, newest, timeout).await
+    read_duties(subject, &Source::Journal { log, folder: subject.data_dir()?.to_owned() }, slots, newest)
+        .await
 }
 
 /// Reads duty records newest first, so that limits drop the oldest.
 async fn read_duties(
+    subject: &ReportSource,
     source: &Source,
     slots: Slots,
     newest: Option<u64>,
-    time_limit: Duration,
 ) -> Result<Duties> {
     let ((from, to), began) = (slots.bounds(newest)?, Instant::now());
     let (name, step) = match source {
@@ -178,8 +180,11 @@ async fn read_duties(
     };
     let (mut pieces, mut bytes, mut notes, mut failures) = (Vec::new(), 0_usize, Vec::new(), Vec::new());
     let (mut first, mut next) = (to, Some(to));
+    let mut digest = DigestBuilder::new(LISTING);
+    let mut count = 0_usize;
+    let mut progress = LateProgress::new(subject.out, "slots read", to - from + 1);
     while let Some(last) = next.filter(|last| *last >= from) {
-        if bytes >= MAX_BYTES || began.elapsed() > time_limit {
+        if bytes >= MAX_BYTES || began.elapsed() > subject.database_timeout() {
             let limit = if bytes >= MAX_BYTES { "size" } else { "time" };
             notes.push(format!(
                 "slots {from} to {last} are left out at the {limit} limit: run again with --to-slot {last}"
@@ -188,10 +193,14 @@ async fn read_duties(
         }
         first = last.saturating_sub(step - 1).max(from);
         next = first.checked_sub(1);
-        match source.records(Slot(first), Slot(last)).await {
+        progress.reach(to - last);
+        match read_slots(source, first, last).await {
             Ok(records) => {
-                bytes = bytes.saturating_add(serde_json::to_vec(&records)?.len());
-                pieces.push(records);
+                let lines = json_lines(&records)?;
+                bytes = bytes.saturating_add(lines.len());
+                count = count.saturating_add(records.len());
+                pieces.push(lines);
+                records.into_iter().for_each(|record| digest.add(record));
             }
             Err(error) if pieces.is_empty() && step > 1 => return Err(error),
             Err(error) => failures.push((last.saturating_sub(first).saturating_add(1), error)),
@@ -205,12 +214,14 @@ async fn read_duties(
         }
         notes.push(why);
     }
-    Ok(Duties {
-        records: pieces.into_iter().rev().flatten().collect(),
-        ends: (first, to),
-        source: name,
-        notes,
-    })
+    let digest = digest.finish((Slot(first), Slot(to)), name.to_owned());
+    Ok(Duties { lines: pieces.into_iter().rev().collect(), count, digest, notes })
+}
+
+async fn read_slots(source: &Source, first: u64, last: u64) -> Result<Vec<DutyRecord>> {
+    let mut records = Vec::new();
+    source.visit((Slot(first), Slot(last)), &Selection::default(), |page, _| records.extend(page)).await?;
+    Ok(records)
 }
 
 async fn read_events(page: impl AsyncFn(Start) -> Result<Page>) -> Result<Part> {

@@ -88,6 +88,7 @@ struct ReportSource {
     node: Result<(Source, api::Status), String>,
     disks: Disks,
     timeout: Duration,
+    out: Output,
 }
 
 impl ReportSource {
@@ -139,7 +140,7 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     };
     let node = running::collect(api, token, timeout, &mut contents).await;
     let subject =
-        ReportSource { disks: Disks::new(data_dir.as_deref(), &destination), data_dir, node, timeout };
+        ReportSource { disks: Disks::new(data_dir.as_deref(), &destination), data_dir, node, timeout, out };
     Box::pin(ledger::collect(&subject, slots, &mut contents)).await;
     history::collect(&subject, &configuration, &mut contents).await;
     Box::pin(describe(own, &configuration, &subject, &mut contents)).await;

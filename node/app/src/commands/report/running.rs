@@ -4,7 +4,8 @@ use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-use api_client::Method;
+use anyhow::{Context, ensure};
+use api_client::{Client, Method};
 use futures::future::join_all;
 use serde::Deserialize;
 use serde_json::Value;
@@ -23,13 +24,16 @@ const ROUTES: [(&str, &str, &str); 7] = [
     ("status.json", "/v1/status", "readiness, its causes, and each part of the node"),
     ("committees.json", "/v1/committees", "each committee, and who takes part"),
     ("clusters.json", "/v1/clusters", "clusters and owners"),
-    ("validators.json", "/v1/validators", "validators and their states"),
+    ("validators.json", VALIDATORS, "the node's validators and their states"),
     ("peers.json", "/v1/peers", "connected and recent peers"),
     ("identity.json", "/v1/node/identity", "the node's p2p identity"),
     ("subscribers.json", "/v1/events/subscribers", "delivery to webhooks and NATS"),
 ];
+const VALIDATORS: &str = "/v1/validators";
 const STATUS_TEXT: &str = "status.txt";
 const MAX_ANSWER: usize = 64 * 1024 * 1024;
+/// Pages of [`api::MAX_VALIDATORS`]; several times what the contract has.
+const MAX_PAGES: usize = 1_000;
 
 /// The node's API endpoint, or why there is none.
 pub(super) fn address(configuration: &Configuration, dir: Option<&Path>) -> Result<Endpoint, String> {
@@ -60,9 +64,7 @@ pub(super) async fn collect(
         contents.add_missing(&[STATUS_TEXT], why);
         contents.add_missing(&ROUTES.map(|(name, ..)| name), why);
     })?;
-    let ask =
-        |(_, route, _)| client.send::<Value>(Method::GET, route, move |request| request.timeout(timeout));
-    let mut answers = join_all(ROUTES.map(ask)).await;
+    let mut answers = join_all(ROUTES.map(|(_, route, _)| ask(&client, route, timeout))).await;
     answers.iter_mut().flatten().for_each(|answer| personal::withhold_in_answer(contents.names(), answer));
     let status = match answers.first() {
         Some(Ok(answer)) => {
@@ -76,7 +78,36 @@ pub(super) async fn collect(
         Err(why) => contents.add_missing(&[STATUS_TEXT], why),
     }
     for ((name, _, holds), answer) in ROUTES.into_iter().zip(answers) {
-        contents.add(name, answer.map_err(Into::into).and_then(|answer| Part::json(holds, &answer)));
+        contents.add(name, answer.and_then(|answer| Part::json(holds, &answer)));
     }
     Ok((Source::Node { client }, status?))
+}
+
+async fn ask(client: &Client, route: &str, timeout: Duration) -> anyhow::Result<Value> {
+    if route == VALIDATORS {
+        return own_validators(client, timeout).await;
+    }
+    Ok(client.send(Method::GET, route, |request| request.timeout(timeout)).await?)
+}
+
+/// Joins all pages into one answer. With `limit`, the node leaves out the validators of other operators.
+async fn own_validators(client: &Client, timeout: Duration) -> anyhow::Result<Value> {
+    let mut all = Vec::new();
+    let mut after = None;
+    for _ in 0..MAX_PAGES {
+        let query = [("limit", Some(api::MAX_VALIDATORS.to_string())), ("after", after.clone())];
+        let mut page: Value =
+            client.send(Method::GET, VALIDATORS, |request| request.query(&query).timeout(timeout)).await?;
+        let next = page["next"].as_str().map(str::to_owned);
+        let listed = page.get_mut("validators").and_then(Value::as_array_mut);
+        let listed = listed.context("unexpected answer: it has no list of validators")?;
+        all.append(listed);
+        if next.is_none() {
+            *listed = all;
+            return Ok(page);
+        }
+        ensure!(next > after, "unexpected answer: the node repeats a page of validators");
+        after = next;
+    }
+    anyhow::bail!("unexpected answer: over {MAX_PAGES} pages of validators")
 }

@@ -20,13 +20,17 @@ fn records() -> Vec<DutyRecord> {
     ]
 }
 
-fn digest(filter: &Filter, limit: usize) -> Digest {
-    Digest::new((Slot(30), Slot(40)), "the journal in data".to_owned(), records(), filter, limit)
+const ALL: Listing = Listing { failed: false, warned: false, limit: 40 };
+
+fn digest(selection: &Selection, listing: Listing) -> Digest {
+    let mut builder = DigestBuilder::new(listing);
+    records().into_iter().filter(|record| selection.admits(record)).for_each(|record| builder.add(record));
+    builder.finish((Slot(30), Slot(40)), "the journal in data".to_owned())
 }
 
 #[test]
 fn the_sums_balance_and_the_most_frequent_reason_comes_first() {
-    let digest = digest(&Filter::default(), 40);
+    let digest = digest(&Selection::default(), ALL);
     assert_eq!(digest.scheduled, digest.submitted + digest.failed + digest.running);
     assert_eq!((digest.scheduled, digest.submitted, digest.failed), (6, 2, 3));
     assert_eq!((digest.running, digest.not_selected, digest.included), (1, 1, 0));
@@ -41,24 +45,32 @@ fn the_sums_balance_and_the_most_frequent_reason_comes_first() {
         "{text}"
     );
     assert!(text.contains("       2  not_decided: There was a proposal"), "{text}");
-    assert!(
-        text.contains("40        attester                     6          submitted     0.945 s   0.960 s\n"),
-        "{text}"
-    );
+    assert!(text.contains("40    attester        6          submitted     0.945 s  0.960 s\n"), "{text}");
 }
 
 #[test]
 fn filters_choose_what_is_summed_and_what_is_listed() {
-    let failed = digest(&Filter { failed: true, ..Filter::default() }, 2);
+    let failed = digest(&Selection::default(), Listing { failed: true, limit: 2, ..ALL });
     assert_eq!((failed.duties.len(), failed.left_out, failed.submitted), (2, 1, 2));
     assert!(failed.to_string().contains("1 older duties are not shown"));
-    let warned = digest(&Filter { warned: true, ..Filter::default() }, 40);
+    let warned = digest(&Selection::default(), Listing { warned: true, ..ALL });
     assert_eq!(warned.duties.len(), 1);
-    let validators = vec!["8".parse().unwrap()];
-    let one = digest(&Filter { validators, role: Some(DutyRole::Attester), ..Filter::default() }, 40);
+    let one = digest(&selection(&["8".parse().unwrap()], Some(DutyRole::Attester)), ALL);
     assert_eq!((one.scheduled, one.failed), (2, 1));
     let key = format!("0x{}", "07".repeat(48)).parse().unwrap();
-    assert_eq!(digest(&Filter { validators: vec![key], ..Filter::default() }, 40).scheduled, 6);
+    assert_eq!(digest(&selection(&[key], None), ALL).scheduled, 6);
+}
+
+#[test]
+fn only_the_latest_records_are_held_in_whichever_order_slots_come() {
+    let mut builder = DigestBuilder::new(Listing { limit: 2, ..ALL });
+    for slot in [5, 6, 3, 4, 1, 2] {
+        builder.add(DutyRecord { slot: Slot(slot), ..submitted(6) });
+        assert!(builder.listed.len() <= 2);
+    }
+    let digest = builder.finish((Slot(1), Slot(6)), String::new());
+    assert!(digest.duties.iter().map(|record| record.slot.get()).eq([5, 6]));
+    assert_eq!((digest.submitted, digest.left_out), (6, 4));
 }
 
 #[test]

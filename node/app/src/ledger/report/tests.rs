@@ -169,6 +169,18 @@ fn a_node_that_hears_nobody_looks_at_itself_first() {
 }
 
 #[test]
+fn a_registration_that_nobody_joined_blames_no_block_and_no_outage() {
+    let mut record = failed(proposed(7), FailureReason::PreSignaturesMissing);
+    record.role = DutyRole::ValidatorRegistration;
+    record.heard = journal::Heard::default();
+    let text = told(vec![record]);
+    assert!(
+        text.contains("they took no part") && !text.contains("RANDAO") && !text.contains("down"),
+        "{text}"
+    );
+}
+
+#[test]
 fn what_the_beacon_node_said_is_told_where_it_is_the_cause() {
     let mut record = failed(submitted(7), FailureReason::SubmissionRefused);
     record.note_answer("ATTESTATION_ERROR_ATTESTER_NOT_IN_COMMITTEE");
