@@ -353,15 +353,20 @@ impl Books {
             all.extend(settled.map(|(epoch, _)| times.day_of(epoch.get())));
             chain = Some((days::TIMES.to_owned(), Ok(serde_json::to_vec(&times)?)));
         }
-        let whole = move |day| {
-            let mut draft = self.days.draft(day)?;
-            self.add_epochs(
-                &mut draft,
-                self.times.map(|times| self.final_epochs(times, day)).unwrap_or_default(),
-            )?;
-            draft.encode()
-        };
-        Ok(chain.into_iter().chain(all.into_iter().map(move |day| (day.to_string(), whole(day)))))
+        Ok(chain.into_iter().chain(all.into_iter().map(move |day| (day.to_string(), self.whole_day(day)))))
+    }
+
+    /// A day's file, checked and with all its final epochs.
+    fn whole_day(&self, day: Day) -> io::Result<Vec<u8>> {
+        let due = self.times.map(|times| self.final_epochs(times, day)).unwrap_or_default();
+        let (head, validators) = self.days.read(day, true)?;
+        if !head.epochs.is_empty() && due.iter().all(|epoch| head.epochs.contains(&epoch.get())) {
+            return fs::read(self.days.path(day));
+        }
+        let mut draft = DayBuilder::default();
+        draft.add(head, validators);
+        self.add_epochs(&mut draft, due)?;
+        draft.encode()
     }
 
     /// Records why an epoch is missing.

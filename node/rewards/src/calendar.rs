@@ -60,7 +60,8 @@ pub struct Day(u64);
 
 impl Day {
     /// Its start in Unix seconds.
-    pub(crate) const fn time(self) -> u64 {
+    #[must_use]
+    pub const fn time(self) -> u64 {
         self.0.saturating_mul(DAY_SECONDS)
     }
 }

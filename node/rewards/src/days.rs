@@ -239,6 +239,10 @@ pub fn restore_days(backup: &Path, data_dir: &Path) -> io::Result<()> {
             }
             draft = DayBuilder::default();
         }
+        if draft.epochs.is_empty() {
+            replace(&here.path(day), &fs::read(saved.path(day))?)?;
+            continue;
+        }
         draft.add(head, validators);
         replace(&here.path(day), &draft.encode()?)?;
     }

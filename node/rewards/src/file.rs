@@ -9,7 +9,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 
 use journal::Wei;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
 use types::{Address, Root};
 
 use crate::entry::{Entry, EpochRecord, Estimates, Figure};
@@ -54,13 +54,25 @@ fn write_sums<S: Serializer>(sums: &Sums, file: S) -> Result<S::Ok, S::Error> {
     stored.serialize(file)
 }
 
+/// [`Sums`] as a file has them. Read directly: a month has 200,000 of them for 30 clusters.
+#[derive(Deserialize)]
+struct StoredSums {
+    known: u64,
+    unknown: u64,
+    gwei: Option<Amounts>,
+    #[serde(default)]
+    unchecked: u64,
+    received_wei: Option<Wei>,
+    #[serde(default)]
+    parts: Parts,
+    known_with_payments: Option<u64>,
+}
+
 fn read_sums<'de, D: Deserializer<'de>>(file: D) -> Result<Sums, D::Error> {
-    let stored = serde_json::Value::deserialize(file)?;
-    let with_payments = stored[WITH_PAYMENTS].as_u64();
-    let Sums { known, unchecked, unknown, parts, gwei, received_wei, .. } =
-        Sums::deserialize(stored).map_err(de::Error::custom)?;
+    let StoredSums { known, unchecked, unknown, parts, gwei, received_wei, known_with_payments } =
+        StoredSums::deserialize(file)?;
     let sums = Sums::of_tallies(Tally { known, unchecked, unknown }, parts, gwei, received_wei);
-    Ok(Sums { known: with_payments.unwrap_or(sums.known), ..sums })
+    Ok(Sums { known: known_with_payments.unwrap_or(sums.known), ..sums })
 }
 
 /// Each cluster's validators, as (index, sums) pairs.

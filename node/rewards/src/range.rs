@@ -226,35 +226,42 @@ impl Books {
                 return Ok(Rewards { rest_to_epoch: Some(last), ..all.finish() });
             }
             let first = from.max(*times.day_around(last).start());
-            all.add(self.day(times, first, last, &stored, filter));
+            self.add_day(&mut all, times, (first, last), &stored, filter);
             next = first.checked_sub(1);
         }
         Ok(all.finish())
     }
 
-    /// Sums epochs of one day: from the daily file if it lies wholly in the range, the rest from epoch files.
-    fn day(
+    /// Adds epochs of one day: from the daily file if it lies wholly in the range, the rest from epoch files.
+    fn add_day(
         &self,
+        all: &mut Joined,
         times: Times,
-        first: u64,
-        last: u64,
+        (first, last): (u64, u64),
         stored: &BTreeMap<Epoch, bool>,
         filter: &Filter,
-    ) -> Rewards {
+    ) {
         let (day, needs_validators) = (times.day_of(first), filter.needs_validators());
-        let (mut all, mut counted, mut open_epochs) = (Joined::default(), BTreeSet::new(), 0_u64);
+        let mut total = Sums::default();
+        let mut counted = BTreeSet::new();
+        let mut open_epochs = 0_u64;
+        let mut add = |clusters, validators| {
+            let part = filter.select(clusters, validators, self.times);
+            total.add(&part.total);
+            all.add(part);
+        };
         if let Ok((head, validators)) = self.days.read(day, needs_validators)
             && validators.is_some() == needs_validators
             && head.epochs.iter().all(|epoch| (first..=last).contains(epoch))
         {
-            all.add(filter.select(head.clusters, validators, self.times));
+            add(head.clusters, validators);
             (counted, open_epochs) = (head.epochs, head.open);
         }
         for (epoch, _) in stored.range(Epoch(first)..=Epoch(last)) {
             if !counted.contains(&epoch.get())
                 && let Ok((summary, validators, is_final)) = self.load(*epoch, needs_validators)
             {
-                all.add(filter.select(summary.clusters, validators, self.times));
+                add(summary.clusters, validators);
                 counted.insert(epoch.get());
                 open_epochs = open_epochs.saturating_add((!is_final).into());
             }
@@ -266,10 +273,10 @@ impl Books {
             last_epoch: last,
             unknown_epochs: 0,
             open_epochs,
-            sums: (!counted.is_empty()).then(|| all.total().clone()),
+            sums: (!counted.is_empty()).then_some(total),
         };
         row.unknown_epochs = row.epochs().saturating_sub(u64::try_from(counted.len()).unwrap_or(u64::MAX));
         let (time, end_time) = self.time_span(first, last);
-        Rewards { days: vec![row], time, end_time, ..all.finish() }
+        all.add(Rewards { days: vec![row], time, end_time, ..Rewards::default() });
     }
 }

@@ -541,11 +541,6 @@ impl Joined {
         }
     }
 
-    /// The total of the parts added so far.
-    pub(crate) const fn total(&self) -> &Sums {
-        &self.all.total
-    }
-
     /// Merged result.
     #[must_use]
     pub fn finish(self) -> Rewards {

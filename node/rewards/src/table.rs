@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
+use common::table::{Column, Table};
 use common::time::iso8601;
 use journal::Wei;
 use types::text::printable;
@@ -390,27 +391,17 @@ impl fmt::Display for RewardTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // Every row has the same span, so it is printed above the table.
         let names = self.head.strip_suffix(&SPAN).unwrap_or(&self.head);
-        let head: Vec<_> =
-            names.iter().map(|name| text(&name.replace("_eth", "").replace('_', " "))).collect();
+        let column = |(place, name): (usize, &&str)| {
+            let title = name.replace("_eth", "").replace('_', " ");
+            let is_text = self.rows.iter().any(|row| matches!(row.get(place), Some(Cell::Text(_))));
+            if is_text { Column::text(title) } else { Column::number(title) }
+        };
         let shown = |cell: &Cell| match cell {
             Cell::Number(shown) | Cell::Text(shown) => shown.clone(),
             Cell::Unknown => UNKNOWN.to_owned(),
         };
-        let rows: Vec<Vec<_>> =
-            std::iter::once(&head).chain(&self.rows).map(|row| row.iter().map(shown).collect()).collect();
-        let width = |column: usize| {
-            rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max()
-        };
-        let is_text =
-            |column: usize| self.rows.iter().any(|row| matches!(row.get(column), Some(Cell::Text(_))));
-        let columns: Vec<_> =
-            (0..head.len()).map(|column| (width(column).unwrap_or(0), is_text(column))).collect();
-        for row in &rows {
-            let pad = |(cell, &(width, is_text)): (&String, &(usize, bool))| {
-                if is_text { format!("{cell:<width$}") } else { format!("{cell:>width$}") }
-            };
-            writeln!(f, "{}", row.iter().zip(&columns).map(pad).collect::<Vec<_>>().join("  ").trim_end())?;
-        }
-        Ok(())
+        let rows = self.rows.iter().map(|row| row.iter().map(shown).collect()).collect();
+        let keys = if matches!(names.first(), Some(&("owner" | "slot"))) { 2 } else { 1 };
+        Table::new(keys, names.iter().enumerate().map(column).collect(), rows).fmt(f)
     }
 }

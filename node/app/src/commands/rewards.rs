@@ -9,6 +9,7 @@ use rewards::{Amounts, Books, Day, Joined, REWARDS_DELAY, Range, RewardTable, Re
 use serde_json::json;
 
 use crate::exit::usage;
+use crate::ledger::progress::LateProgress;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
@@ -93,7 +94,7 @@ pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     if args.csv && out.is_json() {
         return Err(usage("--csv and --json are mutually exclusive"));
     }
-    let all = fetch_all(args, &RewardsSource::find(&args.place, out).await?).await?;
+    let all = fetch_all(args, &RewardsSource::find(&args.place, out).await?, out).await?;
     let table = |by| match by {
         By::Epoch => RewardTable::by_epoch(&all),
         By::Cluster => RewardTable::by_cluster(&all),
@@ -194,7 +195,7 @@ impl RewardsSource {
     }
 }
 
-async fn fetch_all(args: &RewardsArgs, source: &RewardsSource) -> anyhow::Result<Rewards> {
+async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> anyhow::Result<Rewards> {
     let is_by_period = matches!(args.by, Some(By::Day | By::Month));
     let is_by_epoch = args.by.map_or(args.csv, |by| by == By::Epoch);
     let mut range = Range {
@@ -210,6 +211,7 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource) -> anyhow::Result
         (range.from_epoch, range.to_epoch) = (Some(last.saturating_sub(epochs - 1)), Some(last));
     }
     let mut all = Joined::default();
+    let mut progress = None;
     loop {
         let part = source.fetch_page(args, &range).await?;
         // Older nodes signal more pages only by a later first epoch.
@@ -220,12 +222,26 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource) -> anyhow::Result
             range.to_epoch.is_none_or(|to| first <= Some(to) && rest < Some(to)),
             "the node returned different epochs than requested"
         );
+        if let Some(((first, last), wanted)) = part.span().zip(first_epoch(&range, &part)) {
+            let begin = || (LateProgress::new(out, "epochs read", last.saturating_sub(wanted)), last);
+            let (progress, newest) = progress.get_or_insert_with(begin);
+            progress.reach(newest.saturating_sub(first));
+        }
         all.add(part);
         if rest.is_none() {
             return Ok(all.finish());
         }
         range.to_epoch = rest;
     }
+}
+
+/// About where `range` begins, by the times in a part of its answer. `None` if it begins with the first record.
+fn first_epoch(range: &Range, part: &Rewards) -> Option<u64> {
+    let Some(day) = range.from_day else { return range.from_epoch };
+    let (first, last) = part.span()?;
+    let epoch_seconds =
+        part.end_time?.checked_sub(part.time?)? / last.saturating_sub(first).saturating_add(1);
+    Some(first.saturating_sub(part.time?.saturating_sub(day.time()).checked_div(epoch_seconds)?))
 }
 
 fn headline(all: &Rewards) -> String {

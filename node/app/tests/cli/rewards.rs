@@ -114,6 +114,19 @@ fn a_long_time_is_asked_for_in_parts_and_unknown_epochs_are_in_no_sum() {
 }
 
 #[test]
+fn every_table_fits_a_terminal_and_only_csv_has_what_is_zero_for_all() {
+    let (_runtime, url) = start(sums());
+    for by in ["epoch", "cluster", "validator", "cause", "operator", "block"] {
+        let (code, text) = run(&url, &format!("--epochs 3 --by {by}"));
+        let (_, table) = text.split_once("\n\n").unwrap();
+        assert!(code == 0 && table.lines().all(|line| line.chars().count() <= 120), "{text}");
+    }
+    let (_, text) = run(&url, "--epochs 1 --by cluster");
+    assert!(text.contains("attestations") && !text.contains("sync committee"), "{text}");
+    assert!(run(&url, "--epochs 1 --by cluster --csv").1.contains("sync_committee_eth"));
+}
+
+#[test]
 fn a_spreadsheet_gets_numbers_named_unknowns_and_no_formula() {
     let (_runtime, url) = start(sums());
     let (_, text) = run(&url, "--epochs 2 --csv");
