@@ -156,6 +156,31 @@ fn a_backup_that_was_unpacked_and_packed_again_is_restored() {
 }
 
 #[test]
+fn older_duty_records_take_a_fraction_of_their_size_and_all_come_back() {
+    let place = Place::new();
+    signed(&place.path("old"), 7, &[20]);
+    let log = journal::DutyLog::open(&place.path("old")).unwrap();
+    let slots = || (0..64).chain([200]).map(types::Slot);
+    let duties = |slot| (0..20).map(|validator| crate::duty::record(slot, validator)).collect::<Vec<_>>();
+    log.write(&slots().flat_map(duties).collect::<Vec<_>>()).unwrap();
+    while log.tidy(types::Slot(200)).unwrap() {}
+    place.write("old/journal/duties/draft", "what a write left", 0o600);
+    place.json(&["backup", "--data-dir", "old", "--out", "saved.tar"]);
+
+    let mut tar = tar::Archive::new(fs::File::open(place.path("saved.tar")).unwrap());
+    let members = tar.entries().unwrap().map(Result::unwrap);
+    let older = members.filter(|member| member.path().unwrap().starts_with("journal/duties"));
+    let saved: u64 = older.map(|member| member.size()).sum();
+    let files = fs::read_dir(place.path("old/journal/duties")).unwrap();
+    let whole: u64 = files.map(|file| file.unwrap().metadata().unwrap().len()).sum();
+    assert!(saved > 0 && saved < whole / 5, "{saved} of {whole} bytes");
+
+    place.json(&["restore", "saved.tar", "--data-dir", "new"]);
+    let restored = journal::DutyLog::open_existing(&place.path("new")).unwrap();
+    assert!(slots().all(|slot| restored.of_slot(slot).unwrap() == duties(slot)));
+}
+
+#[test]
 fn a_history_is_imported_before_the_first_start() {
     let place = place(&node::start());
     signed(&place.path("old"), 7, &[20]);

@@ -2,30 +2,39 @@
 //!
 //! Users unpack and repack it. So its members may be in a subdirectory, in any order, and next to metadata
 //! files of their OS.
+//!
+//! A member whose name ends in `.lz4` is a file in LZ4's frame format, and its checksum is of the compressed
+//! bytes. Format 1 had none of these.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io::{self, Read, Seek, Write};
+use std::io::{self, BufReader, Read, Seek, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use common::time::unix_seconds;
+use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tar::EntryType;
 use zeroize::Zeroizing;
 
 use crate::exit::usage;
+use crate::ledger::progress::LateProgress;
+use crate::output::Output;
 
 const MANIFEST: &str = "manifest.json";
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
+const COMPRESSED: &str = "lz4";
 /// Max bytes read into memory; databases are streamed.
 const MAX_MEMBER: u64 = 256 * 1024 * 1024;
 const MAX_MEMBERS: usize = 100_000;
 /// Max bytes of a GNU long name or a PAX header in the tar file.
 const MAX_EXTENSION: u64 = 64 * 1024;
+/// Bytes of a database that are written at once.
+const CHUNK: usize = 256 * 1024;
 
 #[derive(Serialize, Deserialize)]
 struct Manifest {
@@ -60,13 +69,24 @@ impl<W: Write> Writer<W> {
         self.tar.append_data(&mut header, name, content.take(size))
     }
 
-    /// Adds the files below `base/name`.
+    /// Adds a file as `name.lz4`. Only its compressed bytes are held, and none are written twice.
+    pub(super) fn add_compressed(&mut self, name: &Path, mut content: impl Read) -> io::Result<()> {
+        let frame = FrameInfo::new().block_size(BlockSize::Max256KB);
+        let mut encoder = FrameEncoder::with_frame_info(frame, Vec::new());
+        io::copy(&mut content, &mut encoder)?;
+        self.add(name.with_added_extension(COMPRESSED), io::Cursor::new(encoder.finish()?))
+    }
+
+    /// Adds the files below `base/name`, without following links.
     pub(super) fn add_dir(&mut self, base: &Path, name: &Path) -> io::Result<()> {
         for entry in fs::read_dir(base.join(name))? {
-            let name = name.join(entry?.file_name());
-            match base.join(&name) {
-                path if path.is_dir() => self.add_dir(base, &name)?,
-                path => self.add(name, File::open(path)?)?,
+            let entry = entry?;
+            let name = name.join(entry.file_name());
+            let kind = entry.file_type()?;
+            if kind.is_dir() {
+                self.add_dir(base, &name)?;
+            } else if kind.is_file() {
+                self.add(name, File::open(entry.path())?)?;
             }
         }
         Ok(())
@@ -84,6 +104,8 @@ pub(super) struct Archive {
     file: File,
     /// The directory that has the manifest.
     root: PathBuf,
+    /// The members that the manifest lists.
+    names: Vec<PathBuf>,
 }
 
 /// Whether this is macOS or Windows metadata.
@@ -111,7 +133,7 @@ impl Archive {
     pub(super) fn open(path: &Path) -> anyhow::Result<Self> {
         let shown = path.display();
         let file = File::open(path).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
-        let mut archive = Self { file, root: PathBuf::new() };
+        let mut archive = Self { file, root: PathBuf::new(), names: Vec::new() };
         archive.verify().map_err(|error| {
             // The tar library's errors quote the archive's bytes.
             let why = if error.is::<io::Error>() {
@@ -152,7 +174,11 @@ impl Archive {
         let manifest =
             self.read(MANIFEST)?.context("the manifest is missing: copy the complete file again")?;
         let manifest: Manifest = serde_json::from_slice(&manifest)?;
-        ensure!(manifest.format == FORMAT, "backup format {} needs a newer Capstan", manifest.format);
+        ensure!(
+            (1..=FORMAT).contains(&manifest.format),
+            "backup format {} needs a newer Capstan",
+            manifest.format
+        );
         found.remove(&self.root.join(MANIFEST));
         // OS metadata in database directories is saved too.
         for (name, sum) in manifest.sha256.iter().filter(|(name, _)| !is_os_metadata(name)) {
@@ -163,6 +189,7 @@ impl Archive {
                 "corrupt archive, checksum mismatch for {name:?}: use another copy"
             );
         }
+        self.names = manifest.sha256.into_keys().collect();
         match found.keys().next() {
             Some(name) => bail!("unexpected entry {name:?}: repack the backup without it"),
             None => Ok(()),
@@ -210,17 +237,31 @@ impl Archive {
     }
 
     /// Durably extracts the files below `dir` into `base`. Returns whether any exist.
-    pub(super) fn unpack(&self, dir: &str, base: &Path) -> anyhow::Result<bool> {
+    pub(super) fn unpack(&self, dir: &str, base: &Path, out: Output) -> anyhow::Result<bool> {
+        let total = self.names.iter().filter(|name| name.starts_with(dir)).count();
+        let mut progress = LateProgress::new(out, "files unpacked", u64::try_from(total)?);
+        let mut done = 0_u64;
         self.for_each_member(|name, content| {
-            if let Some(parent) = name.parent().filter(|parent| parent.starts_with(dir)) {
-                fs::create_dir_all(base.join(parent))?;
-                let mut file = File::create_new(base.join(name))?;
-                io::copy(content, &mut file)?;
-                file.sync_all()?;
+            if name.parent().is_some_and(|parent| parent.starts_with(dir)) {
+                extract(content, &base.join(name))?;
+                done = done.saturating_add(1);
+                progress.reach(done);
             }
             Ok(())
         })
         .with_context(|| format!("cannot unpack into {}", base.display()))?;
         Ok(base.join(dir).is_dir())
     }
+}
+
+fn extract(content: &mut dyn Read, path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let is_compressed = path.extension() == Some(OsStr::new(COMPRESSED));
+    let mut file = File::create_new(if is_compressed { path.with_extension("") } else { path.to_owned() })?;
+    if is_compressed {
+        io::copy(&mut BufReader::with_capacity(CHUNK, FrameDecoder::new(content)), &mut file)?;
+    } else {
+        io::copy(&mut BufReader::with_capacity(CHUNK, content), &mut file)?;
+    }
+    file.sync_all()
 }

@@ -212,18 +212,18 @@ impl Restored {
         databases::note_migration(was_migrated, DatabaseFile::Journal, dir, out);
         remove_old_work(dir, work)?;
         let mut unpacked = Vec::new();
-        if archive.unpack(REGISTRY, work)? {
+        if archive.unpack(REGISTRY, work, out)? {
             registry::unbind_history(work).context("the backup's registry")?;
             unpacked.push(REGISTRY);
         }
         if journal.is_some() {
             self.kept.push(dir.join(JOURNAL));
-        } else if archive.unpack(JOURNAL, work)? {
+        } else if archive.unpack(JOURNAL, work, out)? {
             JournalDb::open_existing(work).context("the backup's journal")?;
             unpacked.push(JOURNAL);
         }
 
-        let has_rewards = archive.unpack(DAYS_FOLDER, work)?;
+        let has_rewards = archive.unpack(DAYS_FOLDER, work, out)?;
 
         let _locked = self.restore_history(archive, dir, out)?;
         // A newer registry would not replay later shares and exits into the restored history.

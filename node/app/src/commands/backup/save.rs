@@ -17,7 +17,7 @@ use daemon::keys::operator_key;
 use registry::HistoryVersion;
 use rewards::{Books, DAYS_FOLDER};
 use serde::Serialize;
-use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
+use store::{FileId, Generation, HistoryDb, JournalDb, RegistryDb, SledFile, StoreError, Table};
 use tempfile::NamedTempFile;
 use vault::HistoryBackup;
 
@@ -30,6 +30,7 @@ use super::{
 use crate::commands::history;
 use crate::commands::node_args::NodeArgs;
 use crate::exit::{decide, usage};
+use crate::ledger::progress::LateProgress;
 use crate::output::Output;
 
 /// Prefix of the temporary directory.
@@ -110,8 +111,8 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     // Save the signing history last: it must cover every share and exit in the saved registry.
     let mut contents = Vec::new();
     contents.extend(add_rewards(&mut writer, &dir, out)?.then_some(DAYS_FOLDER));
-    contents.extend(add_database::<JournalTable>(&mut writer, &dir, work.path(), out)?.map(|_| JOURNAL));
-    let registry = add_database::<RegistryTable>(&mut writer, &dir, work.path(), out)?;
+    contents.extend(add_journal(&mut writer, &dir, work.path(), out)?.then_some(JOURNAL));
+    let registry = add_database(&mut writer, RegistryDb::open_copy(&dir, work.path()), work.path(), out)?;
     contents.extend(registry.as_ref().map(|_| REGISTRY));
     let bound = registry.as_ref().map(databases::bound_history).transpose()?.flatten();
     let (history, last_commit) = match Control::find(&dir)? {
@@ -246,16 +247,43 @@ fn history_mismatch(
     ))
 }
 
-/// Adds a verified database copy and returns it. A node can do without these databases, so a damaged one is
-/// only skipped.
-fn add_database<T: Table + Ord>(
+/// Adds the journal, and returns whether there is one. Its older duty records are most of a data directory,
+/// so they are read where they lie, and compressed.
+fn add_journal(
     writer: &mut Writer<impl Write>,
     dir: &Path,
     work: &Path,
     out: Output,
+) -> anyhow::Result<bool> {
+    let Some(view) = add_database(writer, JournalDb::open_view(dir, work), work, out)? else {
+        return Ok(false);
+    };
+    // Listed after the copy: a record reaches these files before it leaves the database.
+    let archive = view.archive();
+    let files = archive.files()?;
+    let mut progress = LateProgress::new(out, "files of duty records saved", u64::try_from(files.len())?);
+    for (first, done) in files.into_keys().zip(1..) {
+        if let Some((name, file)) = archive.open_file(first)? {
+            writer.add_compressed(&name, file).with_context(|| format!("cannot save {}", name.display()))?;
+        }
+        progress.reach(done);
+    }
+    drop(view);
+    // This makes room for the registry's copy. Whatever stays goes with the rest of `work`.
+    let _ = fs::remove_dir_all(work.join(JOURNAL));
+    Ok(true)
+}
+
+/// Adds the verified copy of a database in `work`, and returns it. A node can do without these databases, so a
+/// damaged one is only skipped.
+fn add_database<T: Table + Ord>(
+    writer: &mut Writer<impl Write>,
+    copy: Result<SledFile<T>, StoreError>,
+    work: &Path,
+    out: Output,
 ) -> anyhow::Result<Option<SledFile<T>>> {
     let name = T::LINEAGE.file.name();
-    match SledFile::<T>::open_copy(dir, work) {
+    match copy {
         Ok(copy) => {
             writer.add_dir(work, Path::new(name)).context("cannot write the backup").map(|()| Some(copy))
         }
