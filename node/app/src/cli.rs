@@ -1,10 +1,12 @@
 //! The command tree.
 
 mod groups;
+mod inputs;
 
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue};
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use common::escape;
 use common::redact::{HIDDEN, may_hold_url};
 
 use crate::commands::account::{self, AccountCommand};
@@ -54,6 +56,7 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("
 #[derive(Debug, Parser)]
 #[command(
     name = "capstan",
+    bin_name = "capstan",
     version = VERSION,
     propagate_version = true,
     subcommand_required = true,
@@ -64,8 +67,8 @@ pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("
 #[command(after_long_help = "\
 Set up an operator:
   capstan init                                          key, configuration and a first check
-  capstan operator register --config capstan.toml ...   on chain, by transaction or calldata
-  capstan run --config capstan.toml                     the node
+  capstan operator register ...                         on chain, by transaction or calldata
+  capstan run                                           the node
 
 Exit codes: 0 done, 1 failed, 2 command line or configuration, 3 manual action required")]
 pub struct Cli {
@@ -211,6 +214,16 @@ pub enum NetworkCommand {
 }
 
 impl Cli {
+    /// Parses the command line, or exits with clap's message. The result says whether its input files exist.
+    pub(crate) fn of_process() -> (Self, anyhow::Result<()>) {
+        let mut tree = Self::command();
+        let parsed = tree.try_get_matches_from_mut(std::env::args_os()).and_then(|matches| {
+            let cli = Self::from_arg_matches(&matches)?;
+            Ok((cli, inputs::check(&tree, &matches)))
+        });
+        parsed.unwrap_or_else(|error| usage_error(error).exit())
+    }
+
     /// Runs the command.
     ///
     /// # Errors
@@ -276,19 +289,26 @@ impl Cli {
 }
 
 /// Redacts a rejected argument that may be a URL. It is malformed or misplaced, so any part of it could be a
-/// secret.
-pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
+/// secret. Control characters in what is quoted are escaped.
+fn usage_error(mut error: clap::Error) -> clap::Error {
     let takes_url = error.get(ContextKind::InvalidArg).is_some_and(|flag| flag.to_string().contains("URL>"));
     for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
         let Some(ContextValue::String(text)) = error.get(kind) else { continue };
         let is_url_value = takes_url && kind == ContextKind::InvalidValue && !text.is_empty();
-        if is_url_value || may_hold_url(text) {
-            error.insert(kind, ContextValue::String(HIDDEN.to_owned()));
-            // Tips would leak the URL.
+        let shown = if is_url_value || may_hold_url(text) { HIDDEN.into() } else { escape::line(text) };
+        if shown != *text {
+            error.insert(kind, ContextValue::String(shown.into_owned()));
+            // Tips quote the argument as it was.
             error.remove(ContextKind::Suggested);
         }
     }
-    error
+    // A value's parser may quote the value too.
+    let why = std::error::Error::source(&error).map(ToString::to_string).unwrap_or_default();
+    if escape::line(&why) == why {
+        return error;
+    }
+    let flag = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    clap::Error::raw(error.kind(), format!("invalid value for '{flag}': {}\n", escape::line(&why)))
 }
 
 /// Runs an async command on a single-threaded runtime.
@@ -300,7 +320,6 @@ fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn the_tree_is_sound() {

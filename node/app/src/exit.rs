@@ -10,10 +10,10 @@
 use std::error::Error;
 use std::io;
 
-use common::text::NotText;
+use common::text::{NotText, Unopened};
 use common::{Unusable, files};
 use crypto::keystore::KeystoreError;
-use daemon::errors::Decision;
+use daemon::errors::{Decision, Problems};
 pub use daemon::errors::{decide, usage};
 use journal::LogError;
 use keyshares::file::FileError;
@@ -64,6 +64,7 @@ fn exit_code_for(cause: &(dyn Error + 'static)) -> Option<Exit> {
     let classes = [
         by(cause, |error: &ExitError| Some(error.exit)),
         by(cause, |_: &Unusable| Some(Exit::Usage)),
+        by(cause, |_: &Problems| Some(Exit::Usage)),
         by(cause, |_: &beacon::SettingsError| Some(Exit::Usage)),
         by(cause, |_: &KeystoreError| Some(Exit::Usage)),
         by(cause, |_: &Decision| Some(Exit::Decide)),
@@ -75,9 +76,9 @@ fn exit_code_for(cause: &(dyn Error + 'static)) -> Option<Exit> {
             matches!(error, files::FileError::Unusable(_)).then_some(Exit::Usage)
         }),
         by(cause, |error: &FileError| (!matches!(error, FileError::Io { .. })).then_some(Exit::Usage)),
-        // A missing file may still appear, as on a disk that is mounted late; wrong content does not fix
-        // itself.
-        by(cause, |error: &io::Error| error.get_ref()?.is::<NotText>().then_some(Exit::Usage)),
+        by(cause, |error: &io::Error| {
+            error.get_ref().filter(|why| why.is::<NotText>() || why.is::<Unopened>()).map(|_| Exit::Usage)
+        }),
         by(
             cause,
             |error: &LogError| if let LogError::Store(error) = error { exit_code_for(error) } else { None },
@@ -237,10 +238,10 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_holds_something_else_must_be_mended_and_a_missing_one_may_come() {
+    fn a_file_that_is_missing_or_holds_something_else_must_be_mended() {
         let dir = tempfile::tempdir().unwrap();
         let read = |path: &std::path::Path| Exit::of(&files::read_secret(path).err().unwrap().into());
-        assert_eq!(read(&dir.path().join("missing")), Exit::Failed);
+        assert_eq!(read(&dir.path().join("missing")), Exit::Usage);
         assert_eq!(read(dir.path()), Exit::Usage);
         std::fs::write(dir.path().join("latin"), b"K\xf6ln").unwrap();
         assert_eq!(read(&dir.path().join("latin")), Exit::Usage);

@@ -20,8 +20,6 @@ pub use daemon::{config, lifecycle, logging, setup, view, wire};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::Parser;
-
 use crate::cli::{Cli, Command};
 use crate::exit::Exit;
 use crate::output::Output;
@@ -29,6 +27,7 @@ use crate::output::Output;
 /// The program.
 #[must_use]
 pub fn main() -> ExitCode {
+    output::escape_panics();
     if let Err(error) = dumps::forbid() {
         Output::new(false).note(format_args!(
             "warning: cannot disable core dumps ({error}); a core dump would contain the keys: set the core file size limit to 0"
@@ -36,7 +35,7 @@ pub fn main() -> ExitCode {
     }
     // Two crates each enable a TLS provider, so one must be chosen before the first connection.
     let installed = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let cli = Cli::try_parse().unwrap_or_else(|error| cli::usage_error(error).exit());
+    let (cli, inputs) = Cli::of_process();
     let out = Output::new(cli.json);
     // For commands without a configuration.
     if let Some(path) = std::env::var_os("CAPSTAN__CA_FILE").map(PathBuf::from) {
@@ -48,7 +47,7 @@ pub fn main() -> ExitCode {
     }
     let stays_down = matches!(&cli.command, Command::Run(args) if args.stay_down);
     let result = match installed {
-        Ok(()) => cli.run(),
+        Ok(()) => inputs.and_then(|()| cli.run()),
         Err(_) => Err(anyhow::anyhow!("TLS provider installed twice; this is a bug")),
     };
     daemon::logging::finish();

@@ -2,13 +2,20 @@
 //!
 //! With `--json` standard output holds exactly one JSON document: the result, or `{"error": {...}}` with the
 //! exit code. Notes and progress go to standard error in either form, so a pipe only ever sees results.
+//!
+//! Any text may hold other people's words, so control characters are escaped here, for all commands.
 
+use std::backtrace::{Backtrace, BacktraceStatus};
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::time::Duration;
 
+use common::escape;
+use daemon::errors::Problems;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::exit::{Exit, is_reported};
 
@@ -33,8 +40,36 @@ impl Output {
     /// # Errors
     /// Standard output cannot be written (a closed pipe is no error).
     pub fn result<T: Serialize + ?Sized>(&self, value: &T, text: impl Display) -> anyhow::Result<()> {
-        let line = if self.json { serde_json::to_string_pretty(value)? } else { text.to_string() };
-        Ok(write_line(&mut io::stdout().lock(), line.trim_end())?)
+        if self.json {
+            return Ok(write_line(
+                &mut io::stdout().lock(),
+                &escape::json(&serde_json::to_string_pretty(value)?),
+            )?);
+        }
+        let text = keep_on_their_lines(value, text.to_string());
+        Ok(write_line(&mut io::stdout().lock(), &escape::lines(text.trim_end()))?)
+    }
+
+    /// Prints a result that is a file of our own making, such as a script, with its tabs and lines.
+    ///
+    /// # Errors
+    /// As [`Self::result`].
+    pub fn verbatim<T: Serialize + ?Sized>(&self, value: &T, text: &str) -> anyhow::Result<()> {
+        if self.json {
+            self.result(value, "")
+        } else {
+            Ok(write_line(&mut io::stdout().lock(), text.trim_end())?)
+        }
+    }
+
+    /// Prints one line of a stream of results: JSON with `--json`, else text. It takes one write, so that a
+    /// kill leaves no partial line.
+    ///
+    /// # Errors
+    /// Standard output cannot be written, or is a closed pipe.
+    pub fn stream_line(&self, line: &str) -> io::Result<()> {
+        let line = if self.json { escape::json(line) } else { escape::line(line) };
+        io::stdout().write_all(format!("{line}\n").as_bytes())
     }
 
     /// Whether results are JSON.
@@ -43,10 +78,15 @@ impl Output {
         self.json
     }
 
-    /// Prints a note on standard error.
+    /// Prints a note on standard error, as one line.
     pub fn note(&self, text: impl Display) {
+        self.note_lines(escape::line(&text.to_string()));
+    }
+
+    /// Prints a note whose line feeds are all our own.
+    pub fn note_lines(&self, text: impl Display) {
         // A closed standard error cannot be reported.
-        let _ = write_line(&mut io::stderr().lock(), &text.to_string());
+        let _ = write_line(&mut io::stderr().lock(), &escape::lines(&text.to_string()));
     }
 
     /// Whether the session is interactive.
@@ -68,7 +108,7 @@ impl Output {
     /// # Errors
     /// The terminal cannot be read.
     pub fn ask(&self, question: &str, usual: &str) -> io::Result<String> {
-        write!(io::stderr().lock(), "{question} [{usual}] ")?;
+        write!(io::stderr().lock(), "{} [{}] ", escape::line(question), escape::line(usual))?;
         let mut answer = String::new();
         io::stdin().lock().take(MAX_ANSWER).read_line(&mut answer)?;
         Ok(if answer.trim().is_empty() { usual } else { answer.trim() }.to_owned())
@@ -86,9 +126,15 @@ impl Output {
             let body = serde_json::json!({
                 "error": { "message": causes.first(), "causes": causes.get(1..), "exit_code": exit.code() }
             });
-            let _ = write_line(&mut io::stdout().lock(), &format!("{body:#}"));
+            let _ = write_line(&mut io::stdout().lock(), &escape::json(&format!("{body:#}")));
         } else {
-            self.note(format_args!("error: {}", causes.join("\n  because: ")));
+            let listed = error.downcast_ref().map(Problems::to_string);
+            let shown = |cause: &String| match Some(cause) == listed.as_ref() {
+                true => cause.clone(),
+                false => escape::line(cause).into_owned(),
+            };
+            let causes: Vec<_> = causes.iter().map(shown).collect();
+            self.note_lines(format_args!("error: {}", causes.join("\n  because: ")));
         }
         exit
     }
@@ -176,6 +222,58 @@ pub(crate) fn distinct_causes(error: &anyhow::Error) -> Vec<String> {
         }
     }
     causes
+}
+
+/// Escapes the line feeds that `text` has from the strings of `value`, such as a file's name. The others are
+/// its layout.
+fn keep_on_their_lines<T: Serialize + ?Sized>(value: &T, text: String) -> String {
+    // Hardly any result has one, so none is copied in order to find that out.
+    let mut search = LineFeedSearch(false);
+    let _unserializable = serde_json::to_writer(&mut search, value);
+    let Some(Ok(value)) = search.0.then(|| serde_json::to_value(value)) else { return text };
+    let mut strings = BTreeSet::new();
+    add_strings_with_line_feeds(&value, &mut strings);
+    // The longest first, since one may hold another.
+    let mut strings = Vec::from_iter(strings);
+    strings.sort_by_key(|string| std::cmp::Reverse(string.len()));
+    strings.into_iter().fold(text, |text, string| text.replace(string, &escape::line(string)))
+}
+
+fn add_strings_with_line_feeds<'a>(value: &'a Value, all: &mut BTreeSet<&'a str>) {
+    match value {
+        Value::String(text) if text.contains('\n') => all.extend([text.as_str()]),
+        Value::Array(items) => items.iter().for_each(|item| add_strings_with_line_feeds(item, all)),
+        Value::Object(fields) => fields.values().for_each(|field| add_strings_with_line_feeds(field, all)),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
+
+/// Takes JSON, and notes whether it has an escaped line feed.
+struct LineFeedSearch(bool);
+
+impl Write for LineFeedSearch {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 |= bytes.windows(2).any(|pair| pair == br"\n");
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Makes a panic print its message as one line of text: it may quote the input.
+pub(crate) fn escape_panics() {
+    std::panic::set_hook(Box::new(|panic| {
+        let out = Output::new(false);
+        let thread = std::thread::current();
+        let panic = panic.to_string().replacen(":\n", ": ", 1);
+        out.note(format_args!("thread '{}' {panic}", thread.name().unwrap_or("<unnamed>")));
+        let backtrace = Backtrace::capture();
+        if backtrace.status() == BacktraceStatus::Captured {
+            out.note_lines(backtrace);
+        }
+    }));
 }
 
 fn write_line(to: &mut dyn Write, line: &str) -> io::Result<()> {

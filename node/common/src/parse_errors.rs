@@ -64,9 +64,10 @@ pub fn toml(text: &str, error: &str) -> String {
         .split_once("at line ")
         .and_then(|(_, rest)| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok());
     let odd = || Some(format!("{}: retype that line", find_lookalike(text, number?)?));
+    let error = error.trim_end().replace('\n', ": ");
     match diagnose_start(text).or_else(odd).or_else(|| find_long_number(text, number)) {
-        Some(why) => format!("{why}\n{}", error.trim_end()),
-        None => error.trim_end().to_owned(),
+        Some(why) => format!("{why}; {error}"),
+        None => error,
     }
 }
 
@@ -178,7 +179,7 @@ mod tests {
         );
         assert_eq!(
             toml("a = \"\u{201c}x\u{201d}\"\nb = ", place),
-            place.trim_end(),
+            "TOML parse error at line 2, column 7: missing opening quote",
             "the fault is in another line"
         );
         assert!(toml("```toml\na = 1\n```", place).contains("code fences"));

@@ -2,7 +2,7 @@
 //! altered.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, Read};
 use std::path::Path;
 
 use zeroize::{Zeroize, Zeroizing};
@@ -10,7 +10,9 @@ use zeroize::{Zeroize, Zeroizing};
 /// The BOM that some editors put before UTF-8 text.
 const UTF8_BOM: [u8; 3] = [0xef, 0xbb, 0xbf];
 /// Enough for a system's CA bundle.
-const MAX_PEM: u64 = 16 << 20;
+pub const MAX_PEM: u64 = 16 << 20;
+/// So many bytes tell binary data from text, before the rest is read.
+const START: usize = 4096;
 
 /// Why a file cannot be read as text. The user must fix it or name another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -21,6 +23,9 @@ pub enum NotText {
     /// Broken UTF-16, or binary data.
     #[error("invalid UTF-16 text: save the file as UTF-8")]
     Utf16,
+    /// Zeros, as from a device or an empty disk image.
+    #[error("expected text, found binary data: check the path")]
+    Binary,
     /// An archive, or a compressed file.
     #[error("file is compressed with {0}: unpack it first")]
     Packed(&'static str),
@@ -30,6 +35,21 @@ pub enum NotText {
     /// Over this size limit, in bytes.
     #[error("file too large (limit {0} bytes): check the path")]
     Long(u64),
+}
+
+/// A file that the user named is missing or out of reach.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct Unopened(io::Error);
+
+/// Marks the error of opening a file that the user named, if the name or the permissions are at fault.
+#[must_use]
+pub fn unopened(error: io::Error) -> io::Error {
+    use io::ErrorKind::{InvalidFilename, NotADirectory, NotFound, PermissionDenied};
+    match matches!(error.kind(), NotFound | PermissionDenied | NotADirectory | InvalidFilename) {
+        true => io::Error::new(error.kind(), Unopened(error)),
+        false => error,
+    }
 }
 
 /// Decodes bytes as text, dropping any BOM. The input is wiped unless the result reuses its buffer.
@@ -100,13 +120,42 @@ fn decode_utf16_text(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing
 /// It is unreadable, a directory, too large or not text.
 pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
     let (file, length) = open(path, limit)?;
-    let mut bytes = Zeroizing::new(Vec::with_capacity(usize::try_from(length).unwrap_or_default()));
-    // A pipe has no length.
-    file.take(limit.saturating_add(1)).read_to_end(&mut bytes)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > limit) {
-        return Err(too_long(limit));
-    }
+    let start = read_start(&file)?;
+    // With room to see the end, so that the buffer never moves and leaves no copy of a secret.
+    let room = usize::try_from(length).unwrap_or_default().saturating_add(1).max(START);
+    let mut bytes = Zeroizing::new(Vec::with_capacity(room));
+    bytes.extend_from_slice(&start);
+    read_rest(file, &mut bytes, limit)?;
     decode(bytes).map_err(invalid_data)
+}
+
+/// Reads the first bytes, and refuses what cannot be the start of a text.
+fn read_start(file: &File) -> io::Result<Zeroizing<Vec<u8>>> {
+    let mut start = Zeroizing::new(Vec::with_capacity(START));
+    file.take(START as u64).read_to_end(&mut start)?;
+    let invalid = str::from_utf8(&start).err().filter(|error| error.error_len().is_some());
+    let fault = match (packer(&start), utf16_order(&start)) {
+        (Some(packer), _) => Some(NotText::Packed(packer)),
+        (None, Some(_)) => None,
+        (None, None) if start.starts_with(&[0, 0]) => Some(NotText::Binary),
+        (None, None) => invalid.map(|error| NotText::Utf8(error.valid_up_to())),
+    };
+    fault.map_or(Ok(start), |fault| Err(invalid_data(fault)))
+}
+
+/// Reads to the end. A pipe has no length, so the buffer grows, but never beyond the limit.
+fn read_rest(mut file: impl Read, bytes: &mut Vec<u8>, limit: u64) -> io::Result<()> {
+    let most = usize::try_from(limit).unwrap_or(usize::MAX);
+    while bytes.len() <= most {
+        if bytes.len() == bytes.capacity() {
+            bytes.reserve_exact(bytes.len().min(most.saturating_sub(bytes.len())).saturating_add(1));
+        }
+        let room = bytes.capacity().saturating_sub(bytes.len());
+        if file.by_ref().take(room as u64).read_to_end(bytes)? == 0 {
+            return Ok(());
+        }
+    }
+    Err(too_long(limit))
 }
 
 /// Streams a large file without secrets as UTF-8, which the caller must validate. A UTF-16 file is read into
@@ -115,23 +164,19 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
 /// # Errors
 /// As [`read`].
 pub fn stream(path: &Path, limit: u64) -> io::Result<Box<dyn Read>> {
-    let mut file = BufReader::new(open(path, limit)?.0.take(limit));
-    let start = file.fill_buf()?;
-    if let Some(packer) = packer(start) {
-        return Err(invalid_data(NotText::Packed(packer)));
+    let (file, _) = open(path, limit)?;
+    let mut start = read_start(&file)?;
+    if utf16_order(&start).is_some() {
+        read_rest(file, &mut start, limit)?;
+        return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *decode(start).map_err(invalid_data)?))));
     }
-    if utf16_order(start).is_some() {
-        return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *read(path, limit)?))));
-    }
-    if start.starts_with(&UTF8_BOM) {
-        file.consume(UTF8_BOM.len());
-    }
-    Ok(Box::new(file))
+    let start = start.strip_prefix(&UTF8_BOM).unwrap_or(&start).to_vec();
+    Ok(Box::new(io::Cursor::new(start).chain(file).take(limit)))
 }
 
 /// Returns the open file and its length. Rejects an oversized file before reading it.
 fn open(path: &Path, limit: u64) -> io::Result<(File, u64)> {
-    let file = File::open(path).map_err(|error| crate::credentials::with_advice(path, error))?;
+    let file = File::open(path).map_err(|error| unopened(crate::credentials::with_advice(path, error)))?;
     let metadata = file.metadata()?;
     if metadata.is_dir() {
         return Err(io::Error::new(io::ErrorKind::IsADirectory, NotText::Folder));
@@ -225,6 +270,27 @@ mod tests {
         file.as_file().set_len((1 << 40) + 1).unwrap();
         assert_eq!(read(file.path(), 1 << 40).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
         assert!(stream(file.path(), 1 << 40).is_err());
+    }
+
+    #[test]
+    fn a_device_is_refused_by_its_first_bytes() {
+        let why = |error: io::Error| *error.get_ref().unwrap().downcast_ref::<NotText>().unwrap();
+        let zeros = Path::new("/dev/zero");
+        assert_eq!(why(read(zeros, 1 << 20).unwrap_err()), NotText::Binary);
+        assert_eq!(why(stream(zeros, 1 << 20).err().unwrap()), NotText::Binary);
+        assert_ne!(why(read(Path::new("/dev/urandom"), 1 << 20).unwrap_err()), NotText::Long(1 << 20));
+    }
+
+    #[test]
+    fn text_without_a_length_takes_no_more_memory_than_the_limit() {
+        let mut bytes = Vec::with_capacity(START);
+        let error = read_rest(io::repeat(b'a'), &mut bytes, 1 << 16).unwrap_err();
+        assert_eq!((error.kind(), bytes.capacity()), (io::ErrorKind::FileTooLarge, (1 << 16) + 1));
+        // A letter may lie across the end of the first bytes.
+        let text = format!("a{}", "ö".repeat(START));
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, &text).unwrap();
+        assert_eq!(*read(file.path(), 1 << 16).unwrap(), text);
     }
 
     #[test]

@@ -4,10 +4,10 @@
 //! no more memory than a minimal one.
 
 use std::collections::BTreeMap;
-use std::io::BufReader;
+use std::fmt;
+use std::io::{BufReader, Cursor, Read};
 use std::marker::PhantomData;
 use std::path::Path;
-use std::{fmt, fs};
 
 use common::{parse_errors, text};
 use serde::Deserialize;
@@ -32,12 +32,16 @@ const NOT_DELETED: &str = "the validator client failed to delete a key, so it ma
 pub fn read(path: &Path) -> anyhow::Result<Interchange> {
     let shown = path.display();
     let unreadable = |error| usage(format!("cannot read {shown}: {error}"));
-    let document = if fs::metadata(path).map_err(unreadable)?.len() > READ_WHOLE {
-        let stream = BufReader::new(text::stream(path, MAX_DOCUMENT).map_err(unreadable)?);
-        // Nothing is known of the text but that it should be an object.
-        serde_json::from_reader(stream).map_err(|error| parse_errors::json("{", &error))
+    let mut stream = text::stream(path, MAX_DOCUMENT).map_err(unreadable)?;
+    // A pipe has no length, so only reading tells whether the file is small.
+    let mut start = Vec::new();
+    stream.by_ref().take(READ_WHOLE).read_to_end(&mut start).map_err(unreadable)?;
+    let document = if (start.len() as u64) < READ_WHOLE {
+        parse(&text::decode(start.into()).map_err(|why| usage(format!("cannot read {shown}: {why}")))?)
     } else {
-        parse(&text::read(path, MAX_DOCUMENT).map_err(unreadable)?)
+        // Nothing is known of the text but that it should be an object.
+        let all = BufReader::new(Cursor::new(start).chain(stream));
+        serde_json::from_reader(all).map_err(|error| parse_errors::json("{", &error))
     };
     let Document { metadata, data } =
         document.map_err(|why| usage(format!("{shown} is not an EIP-3076 interchange file: {why}")))?;
@@ -203,7 +207,7 @@ mod tests {
 
     fn read_text(text: &str) -> anyhow::Result<Interchange> {
         let file = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&file, text).unwrap();
+        std::fs::write(&file, text).unwrap();
         read(file.path())
     }
 

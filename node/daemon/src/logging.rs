@@ -4,6 +4,7 @@
 //!
 //! **Bound**: [`QUEUED_LINES`] wait. Further ones are dropped and counted.
 
+mod escaping;
 mod repeats;
 
 use std::io::IsTerminal;
@@ -15,6 +16,7 @@ use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGua
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Registry, reload};
 
+use self::escaping::{EscapedFields, EscapedLines};
 use self::repeats::Repeats;
 use crate::config::{LogFormat, LogSection};
 use crate::errors::usage;
@@ -103,12 +105,14 @@ pub fn start(section: &LogSection) -> anyhow::Result<LogFilter> {
     let (writer, thread) = NonBlockingBuilder::default()
         .buffered_lines_limit(QUEUED_LINES)
         .thread_name("log")
-        .finish(std::io::stderr());
+        .finish(EscapedLines(std::io::stderr()));
     WRITER.get_or_init(|| (writer.error_counter(), Mutex::new(Some(thread))));
     // The node outlives its terminal, and reporting a failed write there would panic.
     let lines = tracing_subscriber::fmt::layer().with_writer(writer).log_internal_errors(false);
     let started = match section.format {
-        LogFormat::Text => filtered.with(lines.with_ansi(std::io::stderr().is_terminal())).try_init(),
+        LogFormat::Text => filtered
+            .with(lines.fmt_fields(EscapedFields).with_ansi(std::io::stderr().is_terminal()))
+            .try_init(),
         LogFormat::Json => filtered.with(lines.json().flatten_event(true)).try_init(),
     };
     started.map(|()| LogFilter(handle)).map_err(|error| anyhow::anyhow!("logging cannot be started: {error}"))

@@ -36,9 +36,7 @@ impl NamesFile {
             Ok(text) => parse(&text),
             Err(error) => Self { names: before.names.clone(), problem: Some(error.to_string()) },
         };
-        let told = |why: String| {
-            printable(&format!("api.operator_names_file {}: {why}", path.display()), " ", usize::MAX)
-        };
+        let told = |why: String| format!("api.operator_names_file {}: {why}", path.display());
         Self { names, problem: problem.map(told) }
     }
 
@@ -60,11 +58,10 @@ impl NamesFile {
         self.problem.as_deref()
     }
 
-    /// For `run --check`.
+    /// How many names there are.
     #[must_use]
     pub fn summary(&self) -> String {
-        self.problem()
-            .map_or_else(|| format!("{} in the file", self.names.len()), |why| format!("warning: {why}"))
+        format!("{} in the file", self.names.len())
     }
 
     /// Names of `operators` only: the file may cover the whole network, and the status is requested often.
@@ -245,7 +242,7 @@ mod tests {
         for bytes in [b"7 K\xf6ln".to_vec(), vec![b'#'; (1 << 20) + 1]] {
             std::fs::write(&path, bytes).unwrap();
             let bad = NamesFile::read(Some(&path), &good);
-            assert!(bad.names == good.names && bad.summary().starts_with("warning: api.operator_names_file"));
+            assert!(bad.names == good.names && bad.problem().unwrap().starts_with("api.operator_names_file"));
         }
         for other in [dir.path(), &dir.path().join("lost")] {
             assert!(NamesFile::read(Some(other), &good).problem().is_some());

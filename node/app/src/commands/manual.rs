@@ -37,7 +37,7 @@ pub fn completions(args: &CompletionsArgs, out: Output) -> anyhow::Result<()> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "capstan", &mut script);
     let script = String::from_utf8(script)?;
-    out.result(&serde_json::json!({ "script": script }), &script)
+    out.verbatim(&serde_json::json!({ "script": script }), &script)
 }
 
 /// Writes the pages.

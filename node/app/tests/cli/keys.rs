@@ -53,7 +53,7 @@ fn a_wrong_password_and_a_damaged_file_say_what_is_wrong() {
     assert_eq!(damaged.code, 2);
     assert!(damaged.stderr.contains("is not an operator key file, or is damaged"), "{}", damaged.stderr);
     let missing = place.run(&["operator", "key", "show", "--key", "nothing.json"]);
-    assert_eq!(missing.code, 1);
+    assert_eq!(missing.code, 2);
     assert!(missing.stderr.contains("nothing.json"), "{}", missing.stderr);
 }
 

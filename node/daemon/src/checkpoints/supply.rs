@@ -324,5 +324,8 @@ pub async fn write(
 /// Invalid or empty source.
 pub async fn show(source: &str) -> anyhow::Result<Vec<Offer>> {
     let source: Source = source.parse().map_err(usage)?;
-    source.offers().await.map_err(|why| anyhow::anyhow!("{source}: {why}"))
+    source.offers().await.map_err(|why| match source {
+        Source::File(_) => usage(format!("{source}: {why}")),
+        Source::Node(_) | Source::Download(_) => anyhow::anyhow!("{source}: {why}"),
+    })
 }

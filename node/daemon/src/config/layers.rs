@@ -16,7 +16,7 @@ use super::problem::Problem;
 use super::relations;
 use super::spelling::{translate_eth_docker, uncommented, unquoted};
 use super::{doubts, observer, paths};
-use crate::errors::usage;
+use crate::errors::{self, usage};
 
 /// Maximum configuration file size, in bytes.
 const MAX_FILE: u64 = 1024 * 1024;
@@ -163,8 +163,8 @@ fn refused(problems: &[Problem], layers: &Layers) -> anyhow::Error {
     let lacks_role = problems.iter().any(|problem| problem.is_missing("operator.key_file"));
     let role = lacks_role
         .then(|| "for an observer, set owners, operators or clusters in [observer] instead".to_owned());
-    let lines: Vec<String> = problems.iter().map(ToString::to_string).chain(role).chain(unread).collect();
-    usage(format!("the configuration cannot be used:\n  {}", lines.join("\n  ")))
+    let lines = problems.iter().map(ToString::to_string).chain(role).chain(unread);
+    errors::problems(std::iter::once("the configuration cannot be used:".to_owned()).chain(lines))
 }
 
 /// A layer of parsed values.

@@ -11,12 +11,12 @@ use super::spelling;
 pub(super) enum Problem {
     #[error("{} ({source_name}) is not a known setting{}", plain(.path), .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
     UnknownKey { path: String, source_name: String, nearest: Option<&'static str> },
-    #[error("{} is required: set it in the config file, or with {}{}", .0.path, .0.variable(), .0.flag.map(|flag| format!(", --{flag}")).unwrap_or_default())]
+    #[error("{} is required: set it in the config file, or with {}", .0.path, .0.variable())]
     Missing(&'static Key),
     #[error("{key} ({source_name}) {fault}")]
     Value { key: &'static str, source_name: String, fault: Fault },
     #[error(
-        "network.name or network.file is required: pass --network with a built-in network such as mainnet, or a network file"
+        "network.name or network.file is required: set a built-in network such as mainnet, or a network file, in the config file or with CAPSTAN__NETWORK__NAME"
     )]
     NoNetwork,
     #[error("network.name ({name}) and network.file ({file}) are both set: keep one")]

@@ -9,7 +9,7 @@ use anyhow::{Context, anyhow, ensure};
 use serde::de::DeserializeOwned;
 
 use super::{Answer, Request, with_socket_path};
-use crate::errors::{decide, usage};
+use crate::errors::{NEXT_PROBLEM, decide, problems};
 
 /// The watermarks of several hundred thousand shares fit.
 const MAX_RESPONSE_BYTES: u64 = 256 * 1024 * 1024;
@@ -55,7 +55,9 @@ impl Control {
         ensure!(!line.is_empty(), "the node stopped before it answered: see its log");
         match serde_json::from_str(&line).context("cannot parse the node's response: version mismatch")? {
             Answer::Done(value) => Ok(value),
-            Answer::Refused { message, exit_code: 2 } => Err(usage(message)),
+            Answer::Refused { message, exit_code: 2 } => {
+                Err(problems(message.split(NEXT_PROBLEM).map(str::to_owned)))
+            }
             Answer::Refused { message, exit_code: 3 } => Err(decide(message)),
             Answer::Refused { message, .. } => Err(anyhow!(message)),
         }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use common::text::{MAX_PEM, NotText};
 use common::tls;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
@@ -65,10 +66,27 @@ impl NamedFiles {
     }
 }
 
-/// Fails for a directory, a socket, and a pipe, which can be read only once.
+/// Fails for a directory, a socket, a pipe, which can be read only once, and a file too large for any setting.
 fn digest(path: &Path) -> io::Result<[u8; 32]> {
-    if !path.metadata()?.is_file() {
+    let metadata = path.metadata()?;
+    if !metadata.is_file() {
         return Err(io::Error::other("not a regular file"));
     }
+    if metadata.len() > MAX_PEM {
+        return Err(io::Error::other(NotText::Long(MAX_PEM)));
+    }
     Ok(Sha256::digest(&*Zeroizing::new(fs::read(path)?)).into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_is_too_large_for_any_setting_is_not_read() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        assert!(digest(file.path()).is_ok());
+        file.as_file().set_len(MAX_PEM + 1).unwrap();
+        assert!(digest(file.path()).unwrap_err().to_string().contains("too large"));
+    }
 }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use url::Url;
 
 use super::{mode_warning, secret};
-use crate::errors::usage;
+use crate::errors::{self, usage};
 
 const MAX_FILE: u64 = 1024 * 1024;
 const MAX_SUBSCRIBERS: usize = 16;
@@ -86,7 +86,12 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
             Err(error) => problems.push(format!("subscriber {:?}: {error:#}", entry.name)),
         }
     }
-    if problems.is_empty() { Ok(subscribers) } else { Err(refused(problems.join("\n  "))) }
+    let heading = format!("events.subscribers_file {}:", path.display());
+    if problems.is_empty() {
+        Ok(subscribers)
+    } else {
+        Err(errors::problems([heading].into_iter().chain(problems)))
+    }
 }
 
 /// The secrets and certificates that the file names; none if it is unusable, which [`read`] reports.

@@ -87,7 +87,8 @@ fn prompt_at_terminal(prompt: &str, flag: &str) -> Result<Zeroizing<String>> {
     if !io::stdin().is_terminal() {
         return Err(usage(format!("cannot prompt for the password without a terminal: pass {flag} FILE")));
     }
-    let typed = rpassword::prompt_password(prompt).context("the password could not be read")?;
+    let typed =
+        rpassword::prompt_password(common::escape::line(prompt)).context("the password could not be read")?;
     Ok(Zeroizing::new(typed))
 }
 

@@ -13,7 +13,6 @@ use operator::{RoleInclusion, UpcomingDuties};
 use tokio::task::spawn_blocking;
 use tracing::field::display;
 use types::Slot;
-use types::text::printable;
 
 use crate::node::{Known, RunningNode};
 
@@ -106,8 +105,6 @@ impl StatusLog {
             return tracing::info!(after_seconds, "node is ready");
         };
         self.unready_since.get_or_insert_with(Instant::now);
-        // Peers and servers choose parts of this text.
-        let sentence = printable(sentence, " ", usize::MAX);
         if readiness == Readiness::Waiting {
             tracing::info!(cause = %code, "node is not ready yet: {sentence}");
         } else {

@@ -1,6 +1,6 @@
 //! Prints events, from a running node or from the journal of a stopped one.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use clap::Args;
 use common::text;
 use events::{Event, EventLog, FilterText, Page, Start};
 
+use crate::commands::node_args::default_config;
 use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -59,7 +60,8 @@ impl ReadArgs {
             || *final_only
             || *after != Start::Oldest
             || api_url.is_some()
-            || [cursor_file, config, token_file, data_dir].iter().any(|path| path.is_some())
+            || config.as_deref().is_some_and(|file| Some(file) != default_config().map(Path::new))
+            || [cursor_file, token_file, data_dir].iter().any(|path| path.is_some())
             || [types, validator, operator, owner].iter().any(|list| !list.is_empty())
     }
 }
@@ -152,7 +154,7 @@ fn print(event: &Event, out: Output) -> io::Result<()> {
             format!("{}  {:>15}  {:<24}  {}", event.time, event.cursor.to_string(), event.kind, event.data)
         }
     };
-    io::stdout().write_all(format!("{line}\n").as_bytes())
+    out.stream_line(&line)
 }
 
 fn load_cursor(file: &Path) -> anyhow::Result<Option<Start>> {

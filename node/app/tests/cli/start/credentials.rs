@@ -25,7 +25,7 @@ fn commands_outside_the_unit_find_its_credentials_or_do_without() {
         edit(&place, "capstan.toml", |text| text.replace(name, &format!("$CREDENTIALS_DIRECTORY/{name}")));
     }
     let outside = |command: &str| capstan(&place, &format!("{command} --config capstan.toml"));
-    ends(&outside("run"), 1, "only while its unit runs");
+    ends(&outside("run"), 2, "only while its unit runs");
 
     let mut command = place.command(&["run", "--config", "capstan.toml"]);
     command.env("CREDENTIALS_DIRECTORY", &unit);
