@@ -6,7 +6,7 @@ use clap::Subcommand;
 use daemon::checkpoints::{show, write};
 use serde_json::json;
 
-use crate::commands::node_args::load_config;
+use crate::commands::node_args::{default_config, load_config};
 use crate::output::Output;
 
 /// `capstan checkpoint ...`
@@ -24,9 +24,9 @@ time, that can take an hour. An interrupted run resumes.
 Example:
   capstan checkpoint write --config capstan.toml --out hoodi.checkpoint")]
     Write {
-        /// Configuration of the node
-        #[arg(long, value_name = "FILE")]
-        config: PathBuf,
+        /// Configuration of the node [default: the file that `init` wrote]
+        #[arg(long, value_name = "FILE", default_value = default_config(), hide_default_value = true)]
+        config: Option<PathBuf>,
         /// The file to write; an existing file is not overwritten
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
@@ -56,7 +56,7 @@ Examples:
 pub async fn run(command: CheckpointCommand, out: Output) -> anyhow::Result<()> {
     match command {
         CheckpointCommand::Write { config, out: file, block } => {
-            let written = write(&load_config(Some(&config))?.config, block, &file, &out).await?;
+            let written = write(&load_config(config.as_deref())?.config, block, &file, &out).await?;
             out.result(&written, format_args!("{written}\nwritten to  {}", file.display()))
         }
         CheckpointCommand::Show { source } => {

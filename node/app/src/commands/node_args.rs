@@ -1,15 +1,73 @@
 //! Arguments that select a node's data directory.
 
+use std::ffi::OsString;
+use std::fs::File;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::builder::{ArgPredicate, PathBufValueParser, TypedValueParser};
 use daemon::config::{Flag, Key, Layers, Loaded, NodeConfig, load, load_partial, path_argument};
 use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::describe::{Description, Setting};
 use store::DatabaseFile;
+
+/// Where the Debian package's unit reads its configuration.
+pub(super) const PACKAGE_CONFIG: &str = "/etc/capstan/capstan.toml";
+/// The data directory of the package and the image.
+pub(super) const PACKAGE_DATA: &str = "/var/lib/capstan";
+
+/// How the names of the variables begin that select a node, and do not merely adjust one.
+const SELECTING_VARIABLES: [&str; 7] = [
+    "CAPSTAN__DATA_DIR",
+    "CAPSTAN__NETWORK__",
+    "CAPSTAN__OPERATOR__KEY_FILE",
+    "CAPSTAN__OBSERVER__",
+    "CAPSTAN__API__PORT",
+    "CAPSTAN__API__LISTEN",
+    "CAPSTAN__API__TOKEN_FILE",
+];
+
+/// The file that `init` writes without `--config`.
+pub(super) fn usual_config() -> &'static str {
+    let has_package = Path::new(PACKAGE_CONFIG).parent().is_some_and(Path::is_dir);
+    if has_package { PACKAGE_CONFIG } else { "capstan.toml" }
+}
+
+/// The configuration of a command without `--config`: the file that `init` wrote, if it can be read.
+///
+/// A node that is set up by variables must not get another node's settings, so these turn it off, even if
+/// empty. The caller does the same for its flags that select a node.
+pub(crate) fn default_config() -> Option<&'static str> {
+    let file = usual_config();
+    let selects = |(name, value): (OsString, OsString)| {
+        // The image sets this for the node of its file.
+        let is_of_file = file == PACKAGE_CONFIG && name == "CAPSTAN__DATA_DIR" && value == PACKAGE_DATA;
+        !is_of_file && SELECTING_VARIABLES.iter().any(|start| name.as_bytes().starts_with(start.as_bytes()))
+    };
+    let is_readable = Path::new(file).is_file() && File::open(file).is_ok();
+    (is_readable && !std::env::vars_os().any(selects)).then_some(file)
+}
+
+/// Says that no node is selected, and which `flags` would select one.
+pub(crate) fn no_node(flags: &str) -> String {
+    let file = usual_config();
+    match File::open(file) {
+        Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+            format!("cannot read {file}: run this as the node's user, or pass {flags}")
+        }
+        Ok(_) | Err(_) => format!("no node specified: pass {flags}"),
+    }
+}
+
+/// For `default_value_ifs` of `--config`: with one of these flags, a command has no default configuration.
+pub(crate) fn none_with<const N: usize>(
+    flags: [&'static str; N],
+) -> [(&'static str, ArgPredicate, Option<&'static str>); N] {
+    flags.map(|flag| (flag, ArgPredicate::IsPresent, None))
+}
 
 /// Value parser for a data directory that may not exist.
 pub(super) fn data_dir_parser() -> impl TypedValueParser<Value = PathBuf> {
@@ -20,7 +78,10 @@ pub(super) fn data_dir_parser() -> impl TypedValueParser<Value = PathBuf> {
 /// with the `--observe` flags of a running observer.
 pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
     let with = |flags| load(&Layers::of_process(file.map(Path::to_owned), flags)).inspect(trust_ca_file);
-    with(Vec::new()).or_else(|error| file.and_then(observer_flags).map_or(Err(error), with))
+    with(Vec::new()).or_else(|error| match file {
+        Some(file) => observer_flags(file).map_or(Err(error), with),
+        None => Err(error.context(no_node("--config"))),
+    })
 }
 
 /// Loads enough settings to find a node and its API.
@@ -55,8 +116,9 @@ fn observer_flags(file: &Path) -> Option<Vec<Flag>> {
 /// Selects a local node. Variables apply as for `capstan run`.
 #[derive(Debug, Args)]
 pub struct NodeArgs {
-    /// Configuration file of the node
-    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
+    /// Configuration file of the node [default: the file that `init` wrote]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection", hide_default_value = true)]
+    #[arg(default_value = default_config(), default_value_ifs = none_with(["data_dir"]))]
     pub config: Option<PathBuf>,
     /// The node's data directory; overrides the configuration
     #[arg(long, value_name = "DIR", value_parser = data_dir_parser(), help_heading = "Node selection")]
@@ -75,7 +137,10 @@ impl NodeArgs {
     pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<Loaded>)> {
         let (dir, loaded) = match (&self.config, &self.data_dir) {
             (None, Some(dir)) => return Ok((dir.clone(), None)),
-            (None, None) => self.load().context("no node specified: pass --config or --data-dir")?,
+            (None, None) => load(&Layers::of_process(None, Vec::new()))
+                .inspect(trust_ca_file)
+                .map(|loaded| (loaded.config.data_dir.clone(), loaded))
+                .with_context(|| no_node("--config or --data-dir"))?,
             (Some(file), _) => match self.load() {
                 Ok(both) => both,
                 Err(error) => {

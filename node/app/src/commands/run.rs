@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
-use common::networks;
+use common::{networks, text};
 use daemon::config::{Flag, Layers, load};
 use daemon::control::reload::Reloader;
 use daemon::lifecycle::stop_on_signals;
@@ -16,7 +16,7 @@ use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
-use super::node_args::{if_exists, trust_ca_file};
+use super::node_args::{default_config, if_exists, none_with, trust_ca_file};
 use crate::exit::{Exit, decide};
 use crate::output::Output;
 
@@ -45,7 +45,7 @@ Relative paths in the file are relative to the file's directory. SIGHUP does wha
 does.
 
 Examples:
-  capstan run --config capstan.toml --check
+  capstan run --check
       shows every setting with its source; tests keys, databases, ports, nodes and the checkpoint
       as a start would; says how many shares would sign, and when; exits
   capstan run --config capstan.toml
@@ -55,12 +55,27 @@ Exit codes:
   3 manual action required: wrong network, wrong key, corrupt or mismatched slashing protection
     database, or a duplicate instance of this operator";
 
+/// The flags that select a node, and do not merely adjust one.
+const SELECTING_FLAGS: [&str; 7] = [
+    "config_if_exists",
+    "data_dir",
+    "network",
+    "operator_key_file",
+    "observe_owner",
+    "observe_operator",
+    "observe_cluster",
+];
+/// Enough for the error that a halt file holds.
+const MAX_HALT_FILE: u64 = 64 * 1024;
+
 /// `capstan run`
 #[derive(Debug, Args)]
 #[command(after_long_help = HELP)]
 pub struct RunArgs {
-    /// Configuration file (TOML)
-    #[arg(long, value_name = "FILE")]
+    /// Configuration file (TOML) [default: the file that `init` wrote, unless flags or variables select a
+    /// node]
+    #[arg(long, value_name = "FILE", hide_default_value = true)]
+    #[arg(default_value = default_config(), default_value_ifs = none_with(SELECTING_FLAGS))]
     pub config: Option<PathBuf>,
     /// The same, but without that file the variables and flags are enough; for images
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
@@ -185,7 +200,8 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let Some(file) = &args.halt_file else { return run_node(args, out) };
     let shown = file.display();
     if file.exists() {
-        let why = std::fs::read_to_string(file).unwrap_or_else(|error| format!("not known ({error})"));
+        let why = text::read(file, MAX_HALT_FILE)
+            .map_or_else(|error| format!("not known ({error})"), |why| why.to_string());
         let halted = format!(
             "not starting after exit code 3: fix its cause, then remove {shown} (under Kubernetes, delete the pod; with Compose, recreate the container). The cause: {why}"
         );

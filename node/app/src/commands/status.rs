@@ -106,7 +106,7 @@ impl fmt::Display for OwnersText<'_> {
         for one in self.0.iter().take(MAX_OWNERS) {
             write!(
                 f,
-                "\n            {}{}: {} in {} ({} established), {} ms for {}, {}, {}, {}",
+                "\n            {}{}: {} in {} ({} established)\n              {} ms for {}",
                 one.owner,
                 if one.is_served_last { " (served last)" } else { "" },
                 plural(one.validators, "validator"),
@@ -114,10 +114,16 @@ impl fmt::Display for OwnersText<'_> {
                 one.established_clusters,
                 one.message_ms,
                 plural(one.messages_sent.saturating_add(one.messages_received), "message"),
+            )?;
+            let counts = [
                 plural(one.failed_attestations, "failed attestation"),
                 plural(one.unusable_shares, "unusable share"),
                 plural(one.contract_events, "contract event"),
-            )?;
+            ];
+            counts
+                .iter()
+                .filter(|count| !count.starts_with('0'))
+                .try_for_each(|count| write!(f, ", {count}"))?;
         }
         Ok(())
     }
@@ -363,7 +369,8 @@ clusters    4, 1 in need of attention, 1 acknowledged, 1 not known yet
         };
         assert_eq!(OwnersText(std::slice::from_ref(&owner)).to_string(), "");
         let text = OwnersText(&vec![owner; 100]).to_string();
-        let line = "0xb2 (served last): 400 validators in 400 clusters (0 established), 900 ms for 1500 messages, 1 failed attestation, ";
+        let line = "0xb2 (served last): 400 validators in 400 clusters (0 established)\n              900 ms for 1500 messages, 1 failed attestation";
+        assert!(!text.contains("unusable") && text.lines().all(|line| line.len() + 38 <= 120), "{text}");
         assert_eq!(text.matches(line).count(), MAX_OWNERS, "{text}");
     }
 

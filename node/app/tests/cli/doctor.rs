@@ -15,7 +15,7 @@ fn problems_are_graded_and_come_with_advice() {
     let report: Value = serde_json::from_str(&ended.stdout).unwrap();
     for (what, grade) in [
         ("operator key", "ok"),
-        ("other files", "failed"),
+        ("events", "failed"),
         ("execution client", "failed"),
         ("beacon node", "ok"),
         ("beacon events", "warning"),

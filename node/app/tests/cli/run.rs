@@ -79,6 +79,24 @@ fn the_check_shows_values_with_sources_and_looks_at_everything() {
 }
 
 #[test]
+fn doctor_makes_every_check_of_a_start() {
+    let place = place(&node::start());
+    place.write("names.txt", "1 Alice", 0o644);
+    place.write("api.token", "0123456789abcdef", 0o600);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let more = "operator_names_file = 'names.txt'\ntoken_file = 'api.token'";
+    place.write("capstan.toml", &format!("{config}{more}"), 0o644);
+    let doctor = place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout;
+    let (_, report) = check(&place, &[]);
+    assert_eq!(finding(&report, "operator names")["ok"], true);
+    let checks = report["checks"].as_array().unwrap().iter().map(|found| found["what"].as_str().unwrap());
+    // Without an execution client, `doctor` has no history to tell of.
+    for what in checks.filter(|what| *what != "execution history") {
+        assert!(doctor.contains(&format!("\"what\": \"{what}\"")), "{what}");
+    }
+}
+
+#[test]
 fn the_check_resolves_the_own_name_and_knocks_at_the_other_trusted_peers() {
     let place = place(&node::start());
     let [own, other] = ["network.key", "other.key"].map(|file| {
@@ -107,8 +125,7 @@ fn the_check_names_the_cause_once_and_then_the_remedy() {
     let (_, report) = check(&place(&node::start()), &[]);
     let detail = finding(&report, "execution client")["detail"].as_str().unwrap();
     assert_eq!(detail.matches("Connection refused").count(), 1, "{detail}");
-    assert!(detail.contains("Check that the client is running"), "{detail}");
-    assert!(detail.ends_with("execution.urls in the configuration)"), "{detail}");
+    assert!(detail.ends_with("execution.urls has its JSON-RPC port"), "{detail}");
 }
 
 #[test]
@@ -126,7 +143,7 @@ fn a_fork_that_this_version_does_not_know_is_found_by_the_check() {
     for (seconds, ok) in [(30 * 86_400, true), (86_400 / 2, false)] {
         let place = place(&node::start_with_heze(node::epoch_in(seconds)));
         let (_, report) = check(&place, &[]);
-        let fork = finding(&report, "fork");
+        let fork = finding(&report, "forks");
         assert_eq!(fork["ok"], ok);
         let detail = fork["detail"].as_str().unwrap();
         assert!(

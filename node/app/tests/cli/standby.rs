@@ -54,7 +54,7 @@ fn a_machine_of_a_group_does_not_start_alone_and_leaves_without_etcd_only_by_for
         &format!("{alone}[standby]\nname = \"a\"\netcd_urls = [\"{}\"]\n", nowhere()),
         0o644,
     );
-    assert_eq!(finding(&check(&place, &[]).1, "standby group")["ok"], false);
+    assert_eq!(finding(&check(&place, &[]).1, "etcd")["ok"], false);
     assert_eq!(place.run(&["standby", "dissolve", "--config", "capstan.toml"]).code, 1);
     assert!(group::replication_position(&history()).unwrap().is_some());
     assert_eq!(

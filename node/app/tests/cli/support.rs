@@ -59,6 +59,8 @@ impl Place {
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_capstan"));
         command.args(args).current_dir(self.dir.path()).env_clear().stdin(Stdio::null());
+        // Even empty, it keeps commands from this machine's own configuration.
+        command.env("CAPSTAN__NETWORK__FILE", "");
         command
     }
 

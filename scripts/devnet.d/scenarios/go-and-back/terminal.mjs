@@ -38,6 +38,9 @@ export class Terminal {
     const [bin, etc, data] = ["bin", "etc", "lib"].map((name) => path.join(this.#dir, name));
     this.#places = {
       "import ssv config.yaml": `import ssv config.yaml --network '${layout.networkFile}'`,
+      // The commands find the package's file by themselves, and it is elsewhere here.
+      "capstan doctor": "capstan doctor --config etc/capstan.toml",
+      "history show": "history show --config etc/capstan.toml",
       "/etc/capstan": "etc",
       "/var/lib/capstan": '"$PWD"/lib',
       "http://127.0.0.1:5052": layout.beaconUrl,

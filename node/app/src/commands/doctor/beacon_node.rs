@@ -16,9 +16,10 @@ use tokio::time::{sleep, timeout};
 use types::beacon::BeaconFork;
 use types::{Epoch, NetworkRules, PublicKeyBytes, ValidatorIndex};
 
-use super::habits;
 use super::report::{Finding, Grade, millis, whole_millis};
+use super::{Scope, habits};
 use crate::commands::CLIENT_TIMEOUT;
+use crate::exit::Exit;
 
 /// Slots to wait for an event: some slots are empty, and dropping unsupported topics takes two.
 const EVENT_SLOTS: u64 = 5;
@@ -33,13 +34,21 @@ const REACH_IT: &str =
 const OPTIMISTIC: &str =
     "the beacon node's execution client is offline or behind: check the execution client";
 
-pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
-    let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
-    let (each, together) = tokio::join!(each, check_together(config, rules));
+pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules, scope: Scope) -> Vec<Finding> {
+    let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules, scope)));
+    let (each, together) = tokio::join!(each, check_together(config, rules, scope));
     let serves = |found: &&anyhow::Result<TestResult>| matches!(found, Ok(TestResult::Serves(_)));
     let are_enough = each.iter().filter(serves).count() >= beacon_settings(config, rules).agreement;
-    let failed =
-        |error| vec![Grade::Failed.of("beacon node", error, REACH_IT).failed_because(unavailable_reason)];
+    // A start skips a beacon node of another network, unless all are.
+    let exit = together.as_ref().err().map_or(Exit::Failed, Exit::of);
+    let failed = |error| {
+        vec![
+            Grade::Failed
+                .of("beacon node", error, REACH_IT)
+                .failed_because(unavailable_reason)
+                .with_exit(exit),
+        ]
+    };
     let findings = each.into_iter().map(|tested| match tested? {
         TestResult::Serves(findings) => Ok(findings),
         TestResult::Unready(node) => Ok(vec![unready_finding(node, are_enough)]),
@@ -91,7 +100,12 @@ async fn connect(settings: &Settings, rules: &NetworkRules) -> anyhow::Result<Be
     Ok(nodes)
 }
 
-async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<TestResult> {
+async fn check_one(
+    url: &str,
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    scope: Scope,
+) -> anyhow::Result<TestResult> {
     let nodes =
         connect(&Settings::new(vec![url.to_owned()], Duration::from_millis(rules.slot_millis())), rules)
             .await?;
@@ -100,6 +114,10 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     if let Some(why) = status.not_ready_because {
         let is_optimistic = status.optimistic == Some(true) && status.syncing == Some(false);
         return Ok(TestResult::Unready(Unready { name: name.to_string(), why, is_optimistic }));
+    }
+    if scope == Scope::Start {
+        let detail = format!("{name} {} is ready", status.version.unwrap_or_default());
+        return Ok(TestResult::Serves(vec![Grade::Ok.of("beacon node", detail, "")]));
     }
     let event = timeout(
         Duration::from_millis(rules.slot_millis().saturating_mul(EVENT_SLOTS)),
@@ -188,8 +206,15 @@ fn relay_finding(name: &impl Display, state: &RelayState) -> Finding {
 }
 
 /// Checks forks and clock on all nodes.
-async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<Finding>> {
+async fn check_together(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    scope: Scope,
+) -> anyhow::Result<Vec<Finding>> {
     let nodes = connect(&beacon_settings(config, rules), rules).await?;
+    if scope == Scope::Start {
+        return Ok(fork_findings(&nodes));
+    }
     if nodes.status().head_slot().is_none() {
         return Ok(["forks", "clock"]
             .map(|what| Grade::Skipped.of(what, "no beacon node answers", REACH_IT))
@@ -199,13 +224,7 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     let _events = nodes.subscribe();
     sleep(CLOCK_SAMPLING).await;
     nodes.complete_clocks().await;
-    let fork = |notice: beacon::ForkNotice| {
-        Grade::Warning
-            .max(Grade::Failed.when(notice.is_urgent()))
-            .of("forks", &notice, "upgrade the named software before that date")
-            .because(fork_reason(&notice))
-    };
-    let mut findings: Vec<_> = nodes.fork_notices().into_iter().map(fork).collect();
+    let mut findings = fork_findings(&nodes);
     if findings.is_empty() {
         findings.push(Grade::Ok.of("forks", "this version supports every scheduled fork", ""));
     }
@@ -232,6 +251,17 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         rules.slot_millis(),
     ));
     Ok(findings)
+}
+
+/// Reports unsupported forks; each fails from a day before it.
+fn fork_findings(nodes: &BeaconNodes) -> Vec<Finding> {
+    let finding = |notice: beacon::ForkNotice| {
+        Grade::Warning
+            .max(Grade::Failed.when(notice.is_urgent()))
+            .of("forks", &notice, "upgrade the named software before that date")
+            .because(fork_reason(&notice))
+    };
+    nodes.fork_notices().into_iter().map(finding).collect()
 }
 
 /// Whether Gloas costs an operator without `proposals.builders` its relays. Most beacon nodes show a relay

@@ -4,13 +4,14 @@ use common::SafeUrl;
 use common::time::unix_seconds;
 use futures::future::join_all;
 use health::Reason;
-use registry::{Probe, Timing};
+use registry::{Probe, ProbeError, Timing};
 use types::NetworkRules;
 use url::Url;
 
-use super::habits;
 use super::report::{Finding, Grade, millis};
+use super::{Scope, habits};
 use crate::commands::CLIENT_TIMEOUT;
+use crate::exit::Exit;
 
 /// Slots since the last block, according to the running node's beacon nodes; 0 if none of them is ready.
 pub(super) fn empty_slots(status: &api::Status) -> u64 {
@@ -26,8 +27,9 @@ pub(crate) async fn check(
     rules: &NetworkRules,
     empty_slots: u64,
     if_pruned: Grade,
+    scope: Scope,
 ) -> Vec<Vec<Finding>> {
-    let each = join_all(urls.iter().map(|url| check_one(url, rules, empty_slots, if_pruned))).await;
+    let each = join_all(urls.iter().map(|url| check_one(url, rules, empty_slots, if_pruned, scope))).await;
     if each.iter().all(|findings| findings.iter().any(|found| found.reason.is_some())) {
         return each;
     }
@@ -45,14 +47,20 @@ fn unavailable_reason(detail: &str) -> Reason {
     Reason::ExecutionUnavailable { detail: format!("execution client {detail}") }
 }
 
-async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned: Grade) -> Vec<Finding> {
+async fn check_one(
+    url: &Url,
+    rules: &NetworkRules,
+    empty_slots: u64,
+    if_pruned: Grade,
+    scope: Scope,
+) -> Vec<Finding> {
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
             let advice = "check that the execution client is on this network, and that execution.urls has its JSON-RPC port";
-            return vec![
-                Grade::Failed.of("execution client", error, advice).failed_because(unavailable_reason),
-            ];
+            let exit = if matches!(error, ProbeError::Unfit(_)) { Exit::Decide } else { Exit::Failed };
+            let found = Grade::Failed.of("execution client", error, advice);
+            return vec![found.failed_because(unavailable_reason).with_exit(exit)];
         }
     };
     let Probe { name, syncing, lags, head, head_time, latency, .. } = &client;
@@ -65,6 +73,10 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
         format!("{name}: block {head}, {age} s old, {syncing}"),
         "unless the chain itself has stalled, let the execution client sync, and check its beacon node",
     );
+    if scope == Scope::Start {
+        // A node starts at an old head too.
+        return vec![sync.with_exit(Exit::Ok)];
+    }
     let detail = format!("execution client {}", sync.detail);
     if *lags {
         return vec![

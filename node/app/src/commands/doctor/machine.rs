@@ -9,16 +9,15 @@ use daemon::control::Process;
 use daemon::disks;
 use health::{Disk, Reason};
 
-use super::processor;
 use super::report::{Finding, Grade, millis, whole_millis};
-use crate::commands::check;
+use super::{processor, setup};
 
 const MIB: u64 = 1024 * 1024;
 const WRITES: u64 = 15;
 
 /// `node` is the running node's process.
 pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
-    let disk = check::nearest_dir(data_dir);
+    let disk = setup::nearest_dir(data_dir);
     let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let space: Vec<_> = disks::measure(disk).into_iter().map(disk_space).collect();
     let full = space.iter().find(|found| matches!(found.reason, Some(Reason::DiskFull { .. })));
@@ -26,12 +25,7 @@ pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
         let untested = Grade::Skipped.of("disk speed", error, "run this as the node's user");
         untested.explained_by(full.and_then(|found| found.code.as_deref()))
     });
-    let dir = Grade::Failed.on_error(
-        "data folder",
-        check::check_data_dir(data_dir),
-        "run this as the node's user, who must own data_dir",
-    );
-    [dir, speed]
+    [setup::data_folder(data_dir), speed]
         .into_iter()
         .chain(space)
         .chain([memory(read), processor::check(read), open_files(node)])

@@ -12,6 +12,7 @@ pub(super) mod peers;
 mod processor;
 mod registration;
 pub(super) mod report;
+mod setup;
 pub(super) mod shares;
 mod signer;
 mod standby;
@@ -19,25 +20,21 @@ pub(super) mod start;
 mod traces;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+use crypto::rsa::OperatorPublicKey;
 use daemon::config::NodeConfig;
 use daemon::control::Request;
 use daemon::control::client::Control;
-use daemon::databases::look_for_history;
-use daemon::events::EventSettings;
-use daemon::inspection::Keys;
+use daemon::inspection::{self, Keys};
 use daemon::setup::{execution_urls, rules};
-use daemon::tasks::ceremonies;
 use futures::future::join_all;
 use health::Role;
-use types::NetworkRules;
 
 use self::diagnosis::Diagnosis;
 use self::report::{Finding, Grade};
-use super::check;
-use crate::commands::node_args::load_config;
+use crate::commands::node_args::{default_config, load_config};
 use crate::exit::{Exit, reported};
 use crate::ledger::endpoint::is_about_access;
 use crate::ledger::source::Source;
@@ -57,13 +54,13 @@ ready fails the check. Ends with the first cause, the same that `capstan status`
 command as the node's user; it changes nothing.
 
 Example:
-  capstan doctor --config capstan.toml
+  capstan doctor
 
 Exit codes:
   0 nothing failed, though there may be warnings   1 something failed   2 configuration")]
 pub struct DoctorArgs {
-    /// Configuration file of the node; environment variables apply as for `capstan run`
-    #[arg(long, value_name = "FILE")]
+    /// Configuration file of the node [default: the file that `init` wrote]
+    #[arg(long, value_name = "FILE", default_value = default_config(), hide_default_value = true)]
     pub config: Option<PathBuf>,
 }
 
@@ -72,7 +69,7 @@ pub struct DoctorArgs {
 /// # Errors
 /// The configuration cannot be used, or a check failed.
 pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
-    let diagnosis = Box::pin(examine(args, out)).await?;
+    let diagnosis = Box::pin(examine_file(args.config.as_deref(), out)).await?;
     out.result(&diagnosis, &diagnosis)?;
     if diagnosis.report.grade == Grade::Failed {
         Err(reported(Exit::Failed, "checks failed, see above"))
@@ -81,100 +78,98 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     }
 }
 
-/// Runs all checks.
-pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Diagnosis> {
-    let loaded = load_config(args.config.as_deref())?;
+/// How much is checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// What bears on a start, for `run --check`.
+    Start,
+    /// Also what takes some slots to measure, and the running node.
+    Everything,
+}
+
+/// Loads the configuration, and runs all checks.
+pub(super) async fn examine_file(file: Option<&Path>, out: Output) -> anyhow::Result<Diagnosis> {
+    let loaded = load_config(file)?;
     let warnings = daemon::config::Layers::of_process(None, Vec::new()).warnings(&loaded);
     warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
-    let config = loaded.config;
-    let (rules, urls) = (rules(&config)?, execution_urls(&config)?);
-    let control = Control::connect(&config.data_dir);
-    let is_running = control.is_ok();
-    let process = control.and_then(|mut node| node.ask(&Request::Process));
-    let mut checks = machine::check(&config.data_dir, process.ok());
+    Box::pin(examine(&loaded.config, Scope::Everything, out)).await
+}
 
-    let keys = Keys::open(&config, out);
-    let opens = keys.as_ref().map(|keys| check::operator_key_state(keys.as_ref()));
-    checks.push(Grade::Failed.on_error(
-        "operator key",
-        opens,
-        "check operator.key_file and operator.password_file",
-    ));
-    checks.push(Grade::Failed.on_error(
-        "network key",
-        check::check_network_key(&config.p2p.key_file),
-        "check p2p.key_file",
-    ));
-    checks.push(
-        Grade::Failed.on_error(
-            "other files",
-            EventSettings::read(&config)
-                .and_then(|_| ceremonies::certificate(&config.dkg))
-                .map(|_| "the files named in [api], [events] and [dkg] are usable"),
-            "the node will not start: fix the file, or remove the setting that names it",
-        ),
-    );
-    checks.extend(refused_settings(&config, &rules));
-    let role = if matches!(keys, Ok(None)) { Role::Observer } else { Role::Operator };
-    if role == Role::Operator {
-        let (what, advice) = ("slashing protection", "see BACKUP.md in the manual");
-        checks.extend(look_for_history(&config.data_dir).transpose().map(|found| match found {
-            Ok(why) => Grade::Warning.of(what, why, advice),
-            Err(error) => Grade::Failed.of(what, error, advice),
-        }));
-    }
-    let (key_opens, keys) = (keys.is_ok(), keys.ok().flatten());
-    let key = keys.as_ref().map(|keys| &keys.public);
-
-    let node = Source::configured(&config)?;
-    // Another operator's node may have this port.
-    let is_ours = |status: &api::Status| {
-        key.is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
+/// The one list of checks, for `doctor`, `init` and `run --check`.
+pub(super) async fn examine(config: &NodeConfig, scope: Scope, out: Output) -> anyhow::Result<Diagnosis> {
+    let rules = rules(config)?;
+    let urls = execution_urls(config)?;
+    let is_everything = scope == Scope::Everything;
+    let is_running = inspection::is_running(&config.data_dir);
+    let mut checks = if is_everything {
+        let process = Control::connect(&config.data_dir).and_then(|mut node| node.ask(&Request::Process));
+        machine::check(&config.data_dir, process.ok())
+    } else {
+        vec![setup::data_folder(&config.data_dir)]
     };
 
-    out.note("testing the clients; this takes a few slots");
+    let keys = Keys::open(config, out);
+    let role = if matches!(keys, Ok(None)) { Role::Observer } else { Role::Operator };
+    checks.extend(setup::keys(config, &keys));
+    checks.extend(setup::files(config));
+    checks.extend(setup::settings(config, &rules));
+    if role == Role::Operator {
+        checks.extend(setup::history(&config.data_dir));
+    }
+    let key_opens = keys.is_ok();
+    let keys = keys.ok().flatten();
+    let key = keys.as_ref().map(|keys| &keys.public);
+
+    let node = is_everything.then(|| Source::configured(config)).transpose()?;
+    if is_everything {
+        out.note("testing the clients; this takes a few slots");
+    }
     let clients = async {
-        let status = node.status().await.ok().filter(is_ours);
-        let empty_slots = status.as_ref().map_or(0, execution::empty_slots);
+        let (status, _) = ask_status(node.as_ref(), key).await;
         let outlook = match status.is_none() && !is_running && key_opens {
-            true => Some(Box::pin(start::check(&config, &rules, keys.as_ref(), out)).await),
+            true => Some(Box::pin(start::check(config, &rules, keys.as_ref(), out)).await),
             false => None,
         };
         // A synced node needs old logs again only if it loses its registry.
         let can_do_without = match &outlook {
             Some(outlook) => outlook.history.as_ref().is_none_or(|found| found.grade != Grade::Failed),
-            None => status.is_some_and(|status| status.operator.id.is_some()),
+            None => status.as_ref().is_some_and(|status| status.operator.id.is_some()),
         };
         let history = &config.execution.history_urls;
         let if_pruned = if can_do_without { Grade::Warning } else { Grade::Failed }
             .when(history.is_empty() && config.checkpoint.sources.is_empty());
-        let mut findings = execution::check(&urls, &rules, empty_slots, if_pruned).await;
-        findings.push(
-            join_all(
-                history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, &rules))),
-            )
-            .await,
-        );
-        (findings, outlook.unwrap_or_default())
+        let empty_slots = status.as_ref().map_or(0, execution::empty_slots);
+        let mut findings = execution::check(&urls, &rules, empty_slots, if_pruned, scope).await;
+        let mut outlook = outlook.unwrap_or_default();
+        let archives =
+            history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, &rules)));
+        // A start needs only some client to have the logs.
+        findings.push(if is_everything {
+            join_all(archives).await
+        } else {
+            Vec::from_iter(outlook.history.take())
+        });
+        (findings, outlook)
     };
     let ((clients, outlook), beacon_nodes) =
-        tokio::join!(Box::pin(clients), beacon_node::check(&config, &rules));
-    checks.extend(outlook.databases.map(|(found, _)| found));
+        tokio::join!(Box::pin(clients), beacon_node::check(config, &rules, scope));
+    checks.extend(outlook.databases);
     checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
 
-    let (status, denial) = match node.status().await {
-        Ok(status) => (Some(status).filter(is_ours), None),
-        Err(error) => (None, Some(error).filter(is_about_access)),
-    };
+    let (status, denial) = ask_status(node.as_ref(), key).await;
     if let Some(key) = key {
-        checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
-        checks.extend(signer::check(&config, &rules, status.as_ref()).await);
+    }
+    if role == Role::Operator {
+        checks.extend(signer::check(config, &rules, status.as_ref()).await);
+    }
+    if let Some(key) = key.filter(|_| is_everything) {
+        checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(match (running_as, outlook.registration) {
             (Some(id), _) => Grade::Ok.of("registration", format!("operator {id}"), ""),
             (None, Some(found)) => found,
-            (None, None) => registration::look_up(&config, &rules, key, None, out).await.finding(),
+            (None, None) => registration::look_up(config, &rules, key, None, out).await.finding(),
         });
     }
     checks.extend(outlook.findings);
@@ -182,30 +177,41 @@ pub(super) async fn examine(args: &DoctorArgs, out: Output) -> anyhow::Result<Di
     checks.extend(status.iter().flat_map(node::check));
     // A running node makes these probes itself, and reports failures in its notes.
     if status.is_none() {
-        checks.extend(check::probe_reachability(&config).await.into_iter().map(peers::probe_finding));
+        checks.extend(setup::probe_reachability(config).await.into_iter().map(peers::probe_finding));
     }
-    checks.extend(match &status {
-        Some(status) => peers::check(&node, status, &config.p2p)
+    checks.extend(match node.as_ref().zip(status.as_ref()) {
+        Some((node, status)) => peers::check(node, status, &config.p2p)
             .await
             .unwrap_or_else(|error| vec![Grade::Failed.of("peers", error, "see the node's log")]),
-        None if is_running => findings_without_api(&config, denial),
-        None => findings_without_node(&config, role),
+        None if is_running && is_everything => findings_without_api(config, denial),
+        None if is_running => findings_beside_node(config),
+        None => findings_without_node(config, role, scope),
     });
 
     Ok(Diagnosis::new(checks, status.as_ref(), role))
 }
 
-/// Checks settings that only startup would reject.
-fn refused_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
-    let found = |found: check::Finding| {
-        let (grade, advice) = if found.ok {
-            (Grade::Warning, "correct the setting")
-        } else {
-            (Grade::Failed, "the node will not start: correct the setting")
-        };
-        grade.of(found.what, found.detail.trim_start_matches("warning: "), advice)
+/// The status of this operator's running node, or else why its API denies access, if it does.
+async fn ask_status(
+    node: Option<&Source>,
+    key: Option<&OperatorPublicKey>,
+) -> (Option<api::Status>, Option<anyhow::Error>) {
+    let Some(node) = node else { return (None, None) };
+    // Another operator's node may have this port.
+    let is_ours = |status: &api::Status| {
+        key.is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
     };
-    check::check_settings(config, rules).into_iter().map(found).collect()
+    match node.status().await {
+        Ok(status) => (Some(status).filter(is_ours), None),
+        Err(error) => (None, Some(error).filter(is_about_access)),
+    }
+}
+
+/// What a start would meet while the node runs.
+fn findings_beside_node(config: &NodeConfig) -> Vec<Finding> {
+    let advice = "`capstan doctor` asks it for its registry and shares";
+    let databases = Grade::Skipped.of("databases", "a running node has them open", advice);
+    std::iter::once(databases.with_exit(Exit::Failed)).chain(setup::check_ports(config)).collect()
 }
 
 fn findings_without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Finding> {
@@ -222,15 +228,12 @@ fn findings_without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> V
     std::iter::once(denial.map_or(silent, denied)).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 
-fn findings_without_node(config: &NodeConfig, role: Role) -> Vec<Finding> {
-    let ports = check::check_ports(config).into_iter().map(|port| {
-        Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before starting the node")
-    });
-    let skipped =
-        |what| Grade::Skipped.of(what, "the node is not running", "start the node and run this again");
-    let key = check::shared_network_key(config, role == Role::Observer).map(|key| {
-        let grade = if key.ok { Grade::Warning } else { Grade::Failed };
-        grade.of(key.what, key.detail, "check p2p.key_file")
-    });
-    ports.chain(key).chain(NEED_THE_NODE.map(skipped)).collect()
+fn findings_without_node(config: &NodeConfig, role: Role, scope: Scope) -> Vec<Finding> {
+    let mut findings = setup::check_ports(config);
+    findings.extend(setup::shared_network_key(config, role));
+    if scope == Scope::Everything {
+        let advice = "start the node and run this again";
+        findings.extend(NEED_THE_NODE.map(|what| Grade::Skipped.of(what, "the node is not running", advice)));
+    }
+    findings
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use health::{Code, Reason};
 use serde::Serialize;
-use types::text::printable;
+
+use crate::exit::Exit;
 
 /// From best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -45,6 +46,7 @@ impl Grade {
             code: None,
             explained_by: None,
             reason: None,
+            exit: if self == Self::Failed { Exit::Failed } else { Exit::Ok },
         }
     }
 
@@ -75,9 +77,35 @@ pub(crate) struct Finding {
     /// The matching health reason.
     #[serde(skip)]
     pub reason: Option<Reason>,
+    /// What `run --check` ends with because of this.
+    #[serde(skip)]
+    pub exit: Exit,
 }
 
 impl Finding {
+    /// A failure that a start would meet too, with the exit code of that start.
+    pub(crate) fn failed(what: &'static str, error: &anyhow::Error, advice: &'static str) -> Self {
+        // An error may list its problems on lines of their own.
+        let detail = format!("{error:#}").replace("\n  ", " ");
+        Grade::Failed.of(what, detail, advice).with_exit(Exit::of(error))
+    }
+
+    /// The finding of something that a start needs.
+    pub(crate) fn required(
+        what: &'static str,
+        result: anyhow::Result<impl Display>,
+        advice: &'static str,
+    ) -> Self {
+        match result {
+            Ok(detail) => Grade::Ok.of(what, detail, advice),
+            Err(error) => Self::failed(what, &error, advice),
+        }
+    }
+
+    pub(crate) fn with_exit(self, exit: Exit) -> Self {
+        Self { exit, ..self }
+    }
+
     /// Sets the code of a warning or failure.
     pub(crate) fn with_code(self, code: Code) -> Self {
         if self.grade < Grade::Warning { self } else { Self { code: Some(code.name().to_owned()), ..self } }
@@ -141,11 +169,9 @@ impl Display for Report {
                 Grade::Warning => "WARNING",
                 Grade::Failed => "FAILED",
             };
-            // Peers and servers control parts of this text, so remove terminal escapes.
-            let safe = |text: &str| printable(text, " ", usize::MAX);
             let code = code.as_ref().map(|code| format!(" [{code}]")).unwrap_or_default();
-            writeln!(f, "{label:8} {what:19} {}{}", safe(detail), safe(&code))?;
-            advice.iter().try_for_each(|advice| writeln!(f, "{:28} -> {}", "", safe(advice)))?;
+            writeln!(f, "{label:8} {what:19} {detail}{code}")?;
+            advice.iter().try_for_each(|advice| writeln!(f, "{:28} -> {advice}", ""))?;
         }
         Ok(())
     }

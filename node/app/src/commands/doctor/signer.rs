@@ -8,6 +8,7 @@ use health::Reason;
 use types::NetworkRules;
 
 use super::report::{Finding, Grade, millis, whole_millis};
+use crate::exit::Exit;
 
 /// Attesting takes up to five round trips.
 const GOOD: Duration = Duration::from_millis(20);
@@ -22,7 +23,7 @@ pub(super) async fn check(
     let signer = match ConfiguredSigner::read(config, rules) {
         Ok(Some(signer)) => signer,
         Ok(None) => return Vec::new(),
-        Err(error) => return vec![Grade::Failed.of("signer", error, ADVICE)],
+        Err(error) => return vec![Finding::failed("signer", &error, ADVICE)],
     };
     let address = signer.address();
     let down = |problem: &str| Reason::SignerDown { address, problem: problem.to_owned() };
@@ -30,7 +31,7 @@ pub(super) async fn check(
         Ok(answer) => answer,
         Err(error) => {
             let reason = down(&error.root_cause().to_string());
-            return vec![Grade::Failed.of("signer", error, ADVICE).because(reason)];
+            return vec![Finding::failed("signer", &error, ADVICE).because(reason)];
         }
     };
     // A running node also detects a chain mismatch.
@@ -40,7 +41,8 @@ pub(super) async fn check(
         Grade::Failed.on_error("signer", problem.map_or(Ok(found), Err), ADVICE).failed_because(down),
         Grade::at_most(round_trip, GOOD, BEARABLE)
             .of("signer delay", millis(round_trip), "move the signer closer to the node")
-            .failed_because(|_| Reason::SignerSlow { millis: whole_millis(round_trip) }),
+            .failed_because(|_| Reason::SignerSlow { millis: whole_millis(round_trip) })
+            .with_exit(Exit::Ok),
     ];
     if let Some(seen) = seen {
         let shares = format!("{} loaded, {} missing", seen.shares_loaded, seen.shares_missing);

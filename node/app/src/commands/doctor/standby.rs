@@ -9,6 +9,7 @@ use types::NetworkRules;
 use url::Url;
 
 use super::report::{Finding, Grade};
+use crate::exit::Exit;
 
 /// The fewest members with which etcd survives the loss of one.
 const MIN_MEMBERS: usize = 3;
@@ -34,7 +35,9 @@ pub(super) async fn check(
         // The node works while one etcd member is up.
         let error = answer.as_ref().err().filter(|_| grade == Grade::Failed);
         let reason = error.and_then(anyhow::Error::downcast_ref).map(StandbyError::reason);
-        grade.on_error("etcd", answer, "no machine can sign without an etcd quorum").because(reason)
+        let exit = error.map_or(Exit::Ok, Exit::of);
+        let found = grade.on_error("etcd", answer, "no machine can sign without an etcd quorum");
+        found.because(reason).with_exit(exit)
     };
     let mut findings: Vec<_> = answers.into_iter().map(finding).collect();
     let of_etcd = findings.iter().find_map(|found| found.code.clone());

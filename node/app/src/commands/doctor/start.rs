@@ -1,6 +1,6 @@
 //! Predicts the startup of a stopped node: checks its databases, the source of its registry, and its shares.
 //!
-//! Used by `doctor` and `run --check`. Checkpoint sources and history clients are queried only if startup
+//! Checkpoint sources and history clients are queried only if startup
 //! would.
 
 use std::fs::Permissions;
@@ -27,7 +27,7 @@ use crate::output::Output;
 #[derive(Default)]
 pub(crate) struct StartupForecast {
     /// The databases' check; `None` if they are fine but there is no registry.
-    pub databases: Option<(Finding, Exit)>,
+    pub databases: Option<Finding>,
     /// Why the required logs are unavailable, unless a checkpoint replaces them.
     pub history: Option<Finding>,
     /// Findings on checkpoint, shares, audit.
@@ -61,10 +61,7 @@ pub(crate) async fn check(
         }
     };
     let databases = stored.as_ref().map(|stored| {
-        (
-            Grade::Ok.of("databases", format!("usable; the registry is at block {}", stored.block), ""),
-            Exit::Ok,
-        )
+        Grade::Ok.of("databases", format!("usable; the registry is at block {}", stored.block), "")
     });
     let next = stored.as_ref().map_or(rules.deploy_block, |stored| stored.block.saturating_add(1));
     let has_sources = !config.checkpoint.sources.is_empty();
@@ -77,7 +74,8 @@ pub(crate) async fn check(
         Logs::Kept { head } => start.by_logs(head).await,
         Logs::Pruned(found) => start.without_logs(found),
         Logs::NotKnown(why) => {
-            start.without_logs(Grade::Skipped.of("execution history", why, "fix the execution client first"))
+            let unknown = Grade::Skipped.of("execution history", why, "fix the execution client first");
+            start.without_logs(unknown.with_exit(Exit::Failed))
         }
     };
     StartupForecast { databases, ..outlook }
@@ -87,7 +85,7 @@ async fn inspect(
     config: &NodeConfig,
     rules: &NetworkRules,
     keys: Option<&Keys>,
-) -> Result<Option<Stored>, (Finding, Exit)> {
+) -> Result<Option<Stored>, Finding> {
     let dir = &config.data_dir;
     let names = ["history.redb", "registry", "journal"];
     if names.iter().all(|name| matches!(dir.join(name).try_exists(), Ok(false))) {
@@ -96,10 +94,10 @@ async fn inspect(
     let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
         Exit::Ok | Exit::Failed if !is_content_error(error) => {
             let advice = "run this as the node's user, with room for a copy of the databases in TMPDIR";
-            (Grade::Skipped.of("databases", text, advice), Exit::Failed)
+            Grade::Skipped.of("databases", text, advice).with_exit(Exit::Failed)
         }
         exit @ (Exit::Ok | Exit::Failed | Exit::Usage | Exit::Decide) => {
-            (Grade::Failed.of("databases", text, "the node will not start"), exit)
+            Grade::Failed.of("databases", text, "the node will not start").with_exit(exit)
         }
     };
     let private = Permissions::from_mode(0o700);

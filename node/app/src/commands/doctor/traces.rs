@@ -13,10 +13,6 @@ pub(super) async fn check(section: &TracesSection) -> Option<Finding> {
             receivers.probe().await.map(|()| "every receiver answers an empty export"),
             "check traces.urls, traces.headers_file and the receiver; duties are not affected",
         ),
-        Err(error) => Grade::Failed.of(
-            "traces",
-            format!("{error:#}"),
-            "the node will not start: fix traces.headers_file",
-        ),
+        Err(error) => Finding::failed("traces", &error, "the node will not start: fix traces.headers_file"),
     })
 }

@@ -16,14 +16,14 @@ use rustix::fs::{Access, access};
 use toml::Table;
 use zeroize::Zeroizing;
 
+use super::InitArgs;
 use super::clients::{self, Clients};
-use super::{InitArgs, PACKAGE_CONFIG};
 use crate::commands::new_key_file::{self, KEY, PASSWORD};
+use crate::commands::node_args::{PACKAGE_CONFIG, PACKAGE_DATA};
 use crate::exit::usage;
 use crate::output::Output;
 
 const NETWORK: &str = "network.toml";
-const PACKAGE_DATA: &str = "/var/lib/capstan";
 const HEADER: &str =
     "# SETTINGS.md in the manual lists all settings. Relative paths start in this directory.\n";
 

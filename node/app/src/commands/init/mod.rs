@@ -13,15 +13,12 @@ use serde::Serialize;
 
 use self::clients::Clients;
 use self::directory::Directory;
+use super::doctor;
 use super::doctor::diagnosis::Diagnosis;
 use super::doctor::report::Grade;
-use super::doctor::{self, DoctorArgs};
-use super::node_args::{load_config, locate};
+use super::node_args::{PACKAGE_CONFIG, default_config, load_config, locate, usual_config};
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
-
-/// Where the Debian package's unit reads its configuration.
-const PACKAGE_CONFIG: &str = "/etc/capstan/capstan.toml";
 
 /// `capstan init`
 #[derive(Debug, Args)]
@@ -88,12 +85,10 @@ struct Initialized {
 /// # Errors
 /// The clients or existing files are unusable, and nothing is written; or a check fails afterwards.
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
-    let has_package = Path::new(PACKAGE_CONFIG).parent().is_some_and(Path::is_dir);
-    let usual = Path::new(if has_package { PACKAGE_CONFIG } else { "capstan.toml" });
-    let file = absolute(args.config.as_deref().unwrap_or(usual))?;
+    let file = absolute(args.config.as_deref().unwrap_or(Path::new(usual_config())))?;
     let mut directory = Directory::open(&file)?;
     let other_nodes = neighbours::find(&common::files::folder_of(&file));
-    other_nodes.iter().for_each(|node| out.note(node));
+    other_nodes.iter().for_each(|node| out.note_lines(node));
 
     if file.exists() {
         directory.check_flags_match(args, &locate(&file)?)?;
@@ -109,7 +104,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let is_for_root = directory.become_owner()?;
     let written = directory.write()?;
 
-    let doctor = Box::pin(doctor::examine(&DoctorArgs { config: Some(file.clone()) }, out)).await?;
+    let doctor = Box::pin(doctor::examine_file(Some(&file), out)).await?;
     let config = load_config(Some(&file))?.config;
     let rules = daemon::setup::rules(&config)?;
     let history = Box::pin(history::list_options(&config, &rules)).await;
@@ -152,15 +147,18 @@ fn grade_of(doctor: &Diagnosis, what: &str) -> Option<Grade> {
 fn next_commands(doctor: &Diagnosis, file: &Path, sudo: &str) -> Vec<String> {
     let path = file.display().to_string();
     let is_plain = path.chars().all(|letter| letter.is_alphanumeric() || "/._-".contains(letter));
-    let config = if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) };
+    let quoted = if is_plain { path } else { format!("'{}'", path.replace('\'', r"'\''")) };
+    // A file in the working directory is named, since the next command may be typed elsewhere.
+    let is_found = default_config().is_some_and(|found| Path::new(found) == file);
+    let config = if is_found { String::new() } else { format!(" --config {quoted}") };
     if doctor.report.grade == Grade::Failed {
-        return vec![format!("{sudo}capstan init --config {config}")];
+        return vec![format!("{sudo}capstan init{config}")];
     }
     let is_ok = |what: &str| grade_of(doctor, what) == Some(Grade::Ok);
-    let register = format!("{sudo}capstan operator register --config {config} --fee 1770000000 --calldata");
+    let register = format!("{sudo}capstan operator register{config} --fee 1770000000 --calldata");
     let start = match file == Path::new(PACKAGE_CONFIG) && Path::new("/run/systemd/system").exists() {
         true => "sudo systemctl enable --now capstan".to_owned(),
-        false => format!("capstan run --config {config}"),
+        false => format!("capstan run{config}"),
     };
     let steps = [(is_ok("registration"), register), (is_ok("node"), start)];
     steps.into_iter().filter(|(is_done, _)| !is_done).map(|(_, command)| command).collect()

@@ -53,7 +53,8 @@ fn parse_cmdline(words: &str, file: PathBuf) -> Option<Neighbour> {
 impl fmt::Display for Neighbour {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = if self.client == "ssv" { "a Go node" } else { "an Anchor" };
-        let file = self.file.as_deref().unwrap_or(Path::new("ITS-CONFIG.yaml")).display();
+        let file = self.file.as_deref().unwrap_or(Path::new("ITS-CONFIG.yaml")).to_string_lossy();
+        let file = common::escape::line(&file);
         writeln!(f, "found {name} on this machine. A trial runs Capstan beside it, without its key:")?;
         writeln!(f, "  capstan trial {file} --operator ID --data-dir /var/tmp/capstan-trial")?;
         write!(

@@ -8,7 +8,7 @@ use types::NetworkRules;
 
 use crate::commands::doctor::report::{Finding, Grade};
 use crate::commands::doctor::start::{self, Logs};
-use crate::commands::doctor::{beacon_node, execution, gas_limit, machine};
+use crate::commands::doctor::{Scope, beacon_node, execution, gas_limit, machine};
 
 /// Returns the findings, and whether the execution clients and beacon nodes allow a trial.
 pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<(Vec<Finding>, bool)> {
@@ -22,9 +22,9 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
     // The relay test would send a registration.
     quiet.proposals.builder = false;
     let (clients, archives, beacon_nodes, gas_limit) = tokio::join!(
-        execution::check(&urls, rules, 0, if_pruned),
+        execution::check(&urls, rules, 0, if_pruned, Scope::Everything),
         join_all(history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, rules)))),
-        beacon_node::check(&quiet, rules),
+        beacon_node::check(&quiet, rules, Scope::Everything),
         gas_limit::check(config.proposals.gas_limit, &urls, rules),
     );
     let has_client = clients.iter().any(|one| one.iter().all(|finding| finding.grade != Grade::Failed));
