@@ -23,6 +23,8 @@ const SCRYPT_R: u32 = 8;
 const MAX_SCRYPT_MEMORY: u64 = 1 << 30;
 /// Parallel lanes above which a file is refused.
 const MAX_SCRYPT_P: u32 = 16;
+/// Blocks of all lanes (`r p`) above which a file is refused: each takes 128 more bytes.
+const MAX_SCRYPT_BLOCKS: u32 = 8_192;
 
 /// A keystore's key derivation function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -219,6 +221,9 @@ fn scrypt_params(n: u64, r: u32, p: u32) -> Result<scrypt::Params, KeystoreError
     if p == 0 || p > MAX_SCRYPT_P {
         return Err(KeystoreError::Limits("p"));
     }
+    if r.saturating_mul(p) > MAX_SCRYPT_BLOCKS {
+        return Err(KeystoreError::Limits("r * p"));
+    }
     scrypt::Params::new(log_n, r, p, KEY_LEN).map_err(|_| KeystoreError::Limits("n * r"))
 }
 
@@ -266,9 +271,16 @@ mod tests {
                 r#"{{"function":"scrypt","params":{{"n":{n},"r":{r},"p":{p},"dklen":32,"salt":""}},"message":""}}"#
             )
         };
-        for (n, r, p) in
-            [(0, 8, 1), (3, 8, 1), (1 << 40, 8, 1), (1 << 18, 1 << 20, 1), (2, 0, 1), (2, 8, 0), (2, 8, 1000)]
-        {
+        for (n, r, p) in [
+            (0, 8, 1),
+            (3, 8, 1),
+            (1 << 40, 8, 1),
+            (1 << 18, 1 << 20, 1),
+            (2, 0, 1),
+            (2, 8, 0),
+            (2, 8, 1000),
+            (2, 1 << 10, 16),
+        ] {
             assert!(matches!(refused(&scrypt(n, r, p)), KeystoreError::Limits(_)), "{n} {r} {p}");
         }
         let pbkdf2 = |c: u32, dklen: u32, prf: &str| {
