@@ -1,14 +1,14 @@
 //! The format of `keyshares.json`.
 
+use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use alloy_primitives::{Address, Bytes};
 use common::files::{self, write_new_secret};
 use common::parse_errors;
-use common::text;
+use common::text::{self, NotText};
 use common::time;
-use serde::de::IgnoredAny;
+use serde::de::Error as _;
 use serde::{Deserialize, Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
 
@@ -18,6 +18,10 @@ pub const VERSION: &str = "v1.2.0";
 const SUPPORTED_VERSIONS: [&str; 2] = ["v1.1.", "v1.2."];
 /// The largest file that is read: some 30,000 validators of 13 operators.
 const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
+/// The longest value. The shares of 13 operators take 8 KiB.
+const MAX_VALUE_BYTES: usize = 1024 * 1024;
+/// So much of the text is kept, to explain an error.
+const KEPT_BYTES: u64 = 4 * 1024 * 1024;
 
 /// A whole file: one item per validator, in the order in which they must be registered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,21 +33,63 @@ pub struct Keyshares {
     pub shares: Vec<Item>,
 }
 
-/// Fields common to all versions, and those that identify a layout.
+/// What all versions have.
+#[derive(Deserialize)]
+struct Head {
+    version: String,
+}
+
+/// Both layouts: early v1.1 tools wrote a single [`Item`] instead of a list.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Head {
+struct Written {
     version: String,
     #[serde(default)]
     created_at: String,
-    shares: Option<IgnoredAny>,
-    payload: Option<IgnoredAny>,
+    shares: Option<Vec<Item>>,
+    data: Option<Data>,
+    payload: Option<Payload>,
 }
 
-/// The usual layout. Early v1.1 tools wrote a single [`Item`] instead of a list.
-#[derive(Deserialize)]
-struct Listed {
-    shares: Vec<Item>,
+impl Written {
+    fn into_keyshares(self) -> serde_json::Result<Keyshares> {
+        let shares = match (self.shares, self.data, self.payload) {
+            (Some(shares), ..) => shares,
+            (None, Some(data), Some(payload)) => vec![Item { data, payload }],
+            (None, None, Some(_)) => return Err(serde_json::Error::missing_field("data")),
+            (None, _, None) => return Err(serde_json::Error::missing_field("shares")),
+        };
+        Ok(Keyshares { version: self.version, created_at: self.created_at, shares })
+    }
+}
+
+/// Fails at the limits of a file, before the parser holds much of what is past them.
+struct Limited<R> {
+    text: R,
+    length: u64,
+    /// Bytes since the last quotation mark.
+    run: usize,
+}
+
+impl<R: Read> Read for Limited<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.text.read(buffer)?;
+        self.length += count as u64;
+        self.run = match buffer[..count].iter().rposition(|byte| *byte == b'"') {
+            Some(quote) => count - quote,
+            None => self.run + count,
+        };
+        if self.length > MAX_FILE_BYTES {
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, NotText::Long(MAX_FILE_BYTES)));
+        }
+        if self.run > MAX_VALUE_BYTES {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "it has a value of over 1 MiB: check the path",
+            ));
+        }
+        Ok(count)
+    }
 }
 
 /// One validator.
@@ -104,7 +150,7 @@ pub enum FileError {
         source: io::Error,
     },
     /// Over the file size limit.
-    #[error("keyshares file {} is too large", path.display())]
+    #[error("keyshares file {} is too large: the limit is 512 MiB", path.display())]
     TooLarge {
         /// Which file.
         path: PathBuf,
@@ -145,22 +191,34 @@ impl Keyshares {
     /// # Errors
     /// [`FileError`]
     pub fn read(path: &Path) -> Result<Self, FileError> {
-        let io = |source| FileError::Io { path: path.to_owned(), source };
-        if fs::metadata(path).map_err(io)?.len() > MAX_FILE_BYTES {
-            return Err(FileError::TooLarge { path: path.to_owned() });
-        }
-        let text = text::read(path, MAX_FILE_BYTES).map_err(io)?;
-        let json = |error| FileError::Json { path: path.to_owned(), why: explain(&text, &error) };
-        // Version first: another layout would be reported as a missing field.
-        let Head { version, created_at, shares, payload } = serde_json::from_str(&text).map_err(json)?;
-        if !SUPPORTED_VERSIONS.iter().any(|known| version.starts_with(known)) {
-            return Err(FileError::Version { path: path.to_owned(), version });
-        }
-        let shares = match (shares, payload) {
-            (None, Some(_)) => vec![serde_json::from_str(&text).map_err(json)?],
-            _ => serde_json::from_str::<Listed>(&text).map_err(json)?.shares,
+        let io = |source: io::Error| {
+            let path = path.to_owned();
+            if source.kind() == io::ErrorKind::FileTooLarge {
+                FileError::TooLarge { path }
+            } else {
+                FileError::Io { path, source }
+            }
         };
-        Ok(Self { version, created_at, shares })
+        let invalid = |why| FileError::Json { path: path.to_owned(), why };
+        let mut rest = text::stream(path, MAX_FILE_BYTES + 1).map_err(io)?;
+        let mut start = Vec::new();
+        rest.by_ref().take(KEPT_BYTES).read_to_end(&mut start).map_err(io)?;
+        let text = BufReader::new(Limited { text: start.as_slice().chain(rest), length: 0, run: 0 });
+        let error = match serde_json::from_reader(text).and_then(Written::into_keyshares) {
+            Ok(file) => return check_version(path, &file.version).map(|()| file),
+            Err(error) => error,
+        };
+        match error.io_error_kind() {
+            Some(io::ErrorKind::InvalidData) => return Err(invalid(io::Error::from(error).to_string())),
+            Some(_) => return Err(io(error.into())),
+            None => {}
+        }
+        let start = String::from_utf8_lossy(&start);
+        // Version first: another layout would be reported as a missing field.
+        if let Ok(Head { version }) = serde_json::from_str(&start) {
+            check_version(path, &version)?;
+        }
+        Err(invalid(explain(&start, &error)))
     }
 
     /// Writes a new file. Never overwrites one: its shares may already be registered.
@@ -175,6 +233,13 @@ impl Keyshares {
         text.push(b'\n');
         write_new_secret(path, &text)
     }
+}
+
+fn check_version(path: &Path, version: &str) -> Result<(), FileError> {
+    if SUPPORTED_VERSIONS.iter().any(|known| version.starts_with(known)) {
+        return Ok(());
+    }
+    Err(FileError::Version { path: path.to_owned(), version: version.chars().take(100).collect() })
 }
 
 /// Explains a parse error, and what to do about it.

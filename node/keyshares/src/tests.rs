@@ -150,6 +150,28 @@ fn one_validator_without_a_list_and_a_file_without_a_date_are_read() {
 }
 
 #[test]
+fn an_endless_value_is_refused_at_its_limit() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    for (start, endless) in [(r#"{"version":""#, "a"), (r#"{"payload":{"operatorIds":["#, "1,"), ("{", " ")] {
+        std::fs::write(&file, format!("{start}{}", endless.repeat(2 << 20))).unwrap();
+        let error = Keyshares::read(file.path()).unwrap_err().to_string();
+        assert!(error.contains("over 1 MiB"), "{error}");
+    }
+}
+
+#[test]
+fn a_file_that_is_longer_than_the_kept_text_is_read_whole() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let written = Keyshares::new(vec![split(); 1_000], 0);
+    let text = serde_json::to_string(&written).unwrap();
+    assert!(text.len() > 5 << 20);
+    std::fs::write(&file, &text).unwrap();
+    assert!(Keyshares::read(file.path()).unwrap() == written);
+    std::fs::write(&file, &text[..text.len() - 9]).unwrap();
+    assert!(Keyshares::read(file.path()).unwrap_err().to_string().contains("truncated"));
+}
+
+#[test]
 fn bare_payloads_of_the_sdk_are_told_from_deposit_data() {
     let (file, payload) = (tempfile::NamedTempFile::new().unwrap(), split().payload);
     for (layout, words) in [
