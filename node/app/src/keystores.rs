@@ -41,12 +41,23 @@ pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<Path
 fn keystores_in_dir(dir: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
     let unreadable = || format!("cannot read directory {}", dir.display());
     let mut inside = std::fs::read_dir(dir)
+        .map_err(text::unopened)
         .with_context(unreadable)?
         .map(|entry| entry.map(|entry| entry.path()))
         .collect::<Result<Vec<_>, _>>()
         .with_context(unreadable)?;
     inside.sort();
-    let (keystores, others): (Vec<_>, Vec<_>) = inside.into_iter().partition(|file| is_keystore(file));
+    let mut keystores = Vec::new();
+    let mut others = Vec::new();
+    for file in inside {
+        if is_keystore(&file) { &mut keystores } else { &mut others }.push(file);
+        if keystores.len() > MAX_KEYSTORES {
+            return Err(usage(format!(
+                "too many keystores in {}: at most {MAX_KEYSTORES} per run",
+                dir.display()
+            )));
+        }
+    }
     if keystores.is_empty() {
         return Err(usage(format!(
             "no keystore (EIP-2335) found in directory {}: pass the deposit tool's output directory, usually validator_keys",
@@ -69,6 +80,10 @@ fn keystores_in_dir(dir: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
 /// Whether the file is JSON with a `crypto` member; decryption is tried later. An unreadable file is skipped,
 /// and listed as such.
 fn is_keystore(path: &Path) -> bool {
+    // Reading a pipe would wait for ever.
+    if !path.is_file() {
+        return false;
+    }
     let Ok(text) = text::read(path, MAX_KEYSTORE_BYTES) else { return false };
     match serde_json::from_str::<BTreeMap<String, IgnoredAny>>(&text) {
         Ok(file) => file.contains_key("crypto"),

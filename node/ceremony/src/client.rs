@@ -124,8 +124,9 @@ impl Operators {
             }
         }
         if let Some(path) = trust.ca_file {
-            // A missing file may still appear, so it is not a usage error.
-            std::fs::File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
+            std::fs::File::open(path)
+                .map_err(text::unopened)
+                .with_context(|| format!("cannot read {}", path.display()))?;
         }
         let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
         let client = || http::client_with(tls.clone()).connect_timeout(TIMEOUT);

@@ -33,6 +33,8 @@ pub(crate) const UNKNOWN_END: &str = "it is not known whether the validators att
 pub(crate) struct Removals {
     /// Epoch of the last removal.
     pub epoch: Epoch,
+    /// A validator of that removal.
+    pub validator: PublicKeyBytes,
     /// Why the validators' silence can never prove anything.
     pub silent_before: Option<String>,
     /// It is unknown if they attested until their removal.
@@ -49,9 +51,10 @@ impl Registry {
         running: &[&[PublicKeyBytes]],
     ) -> Result<Option<String>> {
         let Some(lately) = self.checked_liveness(beacon, keys).await? else { return Ok(None) };
+        let attended = attendance(&lately);
         Ok(running
             .iter()
-            .find_map(|keys| cluster_silence(keys, &lately))
+            .find_map(|keys| cluster_silence(keys, &attended))
             .or_else(|| low_participation(Some(lately.seen))))
     }
 
@@ -103,11 +106,13 @@ impl Registry {
         }
         let (spec, now) = (beacon.spec().await?, beacon.epoch(&self.rules));
         let (mut last, mut silent_before, mut is_unknown) = (None, None, false);
+        let mut step = self.out.steps("checking the removals", removed.len());
         // A transaction removes the validators of one cluster.
         for ((block, was_run), keys) in removed {
+            step();
             let seconds = self.block_time(block).await?.saturating_sub(spec.genesis.genesis_time);
             let epoch = self.rules.epoch_of(Slot(seconds / spec.seconds_per_slot.max(1))).min(now);
-            last = Some(epoch);
+            last = keys.first().map(|key| (epoch, *key));
             if !was_run || silent_before.is_some() {
                 continue;
             }
@@ -116,12 +121,17 @@ impl Registry {
                 Ok(Some(mut before)) if before.seen >= LEAST_SEEN => {
                     let then = beacon.liveness_in(&keys, epoch, now).await.ok().flatten();
                     before.live.extend(then.into_iter().flat_map(|then| then.live));
-                    silent_before = cluster_silence(&keys, &before);
+                    silent_before = cluster_silence(&keys, &attendance(&before));
                 }
                 Ok(Some(_)) | Err(_) => is_unknown = true,
             }
         }
-        Ok(last.map(|epoch| Removals { epoch, silent_before, is_unknown: is_unknown || !is_certain }))
+        Ok(last.map(|(epoch, validator)| Removals {
+            epoch,
+            validator,
+            silent_before,
+            is_unknown: is_unknown || !is_certain,
+        }))
     }
 
     /// Checks once, before a registration, and returns why the old operators may still sign. Participation is
@@ -137,6 +147,7 @@ impl Registry {
         if removals.silent_before.is_some() {
             return Ok(removals.silent_before);
         }
+        let named = |why: String| format!("validator {} was removed recently, and {why}", removals.validator);
         if is_active {
             let (now, mut seen) = (beacon.epoch(&self.rules), None);
             for epoch in [1, 2].map(|back| now.saturating_sub(back)) {
@@ -146,11 +157,11 @@ impl Registry {
                 }
             }
             if let Some(why) = low_participation(seen) {
-                return Ok(Some(why));
+                return Ok(Some(named(why)));
             }
         }
         let untold = || (is_active && removals.is_unknown).then(|| UNKNOWN_END.to_owned());
-        Ok(self.justification_stall(beacon).await?.or_else(untold))
+        Ok(self.justification_stall(beacon).await?.or_else(untold).map(named))
     }
 }
 
@@ -164,12 +175,17 @@ pub(crate) fn low_participation(seen: Option<usize>) -> Option<String> {
     }
 }
 
+/// Whether each active validator attested.
+fn attendance(sighting: &Liveness) -> BTreeMap<PublicKeyBytes, bool> {
+    let live = BTreeSet::from_iter(&sighting.live);
+    sighting.active.iter().map(|key| (*key, live.contains(key))).collect()
+}
+
 /// Returns a warning if over a quarter of a cluster's active validators did not attest. Fewer may miss an
 /// attestation by chance.
-fn cluster_silence(cluster: &[PublicKeyBytes], sighting: &Liveness) -> Option<String> {
-    let (active, live) = (BTreeSet::from_iter(&sighting.active), BTreeSet::from_iter(&sighting.live));
-    let asked: Vec<_> = cluster.iter().filter(|key| active.contains(key)).collect();
-    let silent: Vec<_> = asked.iter().filter(|key| !live.contains(**key)).collect();
+fn cluster_silence(cluster: &[PublicKeyBytes], attended: &BTreeMap<PublicKeyBytes, bool>) -> Option<String> {
+    let asked: Vec<_> = cluster.iter().filter(|key| attended.contains_key(key)).collect();
+    let silent: Vec<_> = asked.iter().filter(|key| attended.get(**key) == Some(&false)).collect();
     let first = silent.first().filter(|_| silent.len() * 4 > asked.len())?;
     Some(format!(
         "silence before the removal proves nothing: {} did not attest (the first: {first})",
@@ -186,7 +202,7 @@ mod tests {
         let keys: Vec<_> = (0..10).map(|n| PublicKeyBytes([n; 48])).collect();
         let is_silent = |cluster: usize, live: usize| {
             let sighting = Liveness { active: keys[..8].to_vec(), live: keys[..live].to_vec(), seen: 990 };
-            cluster_silence(&keys[..cluster], &sighting).is_some()
+            cluster_silence(&keys[..cluster], &attendance(&sighting)).is_some()
         };
         assert_eq!([is_silent(8, 8), is_silent(8, 6), is_silent(8, 5)], [false, false, true]);
         assert_eq!([is_silent(1, 1), is_silent(1, 0)], [false, true]);

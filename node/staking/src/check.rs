@@ -21,7 +21,7 @@ pub use self::deposits::DepositData;
 pub use self::report::{Candidate, Finding, Report};
 use crate::chain::Proof;
 use crate::chain::history::History;
-use crate::{Result, Selected, Staking};
+use crate::{Result, Selected, Staking, grouped};
 
 /// Options of the readiness check. A check whose node is not given has an unknown result.
 #[derive(Debug, Clone)]
@@ -77,7 +77,7 @@ impl Staking {
     pub async fn check(&self, validators: &[Selected], check: &Check) -> Result<Report> {
         let (registry, mut by_owner) = (&self.registry, BTreeMap::<_, Vec<_>>::new());
         for one in validators {
-            by_owner.entry(one.owner()?).or_default().push(one.clone());
+            by_owner.entry(one.owner()?).or_default().push(one);
         }
         let deposits = check.deposits.as_ref().map(|data| data.read(registry)).transpose()?;
         let proof = Proof::unless_trusted(check.trust_logs);
@@ -90,11 +90,15 @@ impl Staking {
         }
         operators::check(registry, check, &mut validators).await?;
         let views = stakes::StakeViews::ask(registry, check, &clusters, &validators).await;
+        let mut members = grouped(&mut validators, |one| (one.owner, one.operators.clone()));
+        let mut step = registry.out.steps("checking the clusters' runways", clusters.len());
         for cluster in &clusters {
-            funding::check(registry, cluster, &views, deposits.as_ref(), check.days, &mut validators).await?;
+            let own = members.remove(&(Some(cluster.owner), cluster.operators.clone())).unwrap_or_default();
+            funding::check(registry, cluster, &views, deposits.as_ref(), check.days, own).await?;
+            step();
         }
         match deposits {
-            Some(deposits) => deposits.check(check, &views, &mut validators),
+            Some(deposits) => deposits.check(registry, check, &views, &mut validators),
             None => deposits::check_withdrawal(check, &views, &mut validators),
         }
         validators.iter_mut().for_each(|one| one.waive(&check.waived));

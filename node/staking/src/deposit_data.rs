@@ -10,7 +10,7 @@ use common::{parse_errors, text};
 use crypto::bls::{self, PublicKey, Signature};
 use dkg::terms::{DepositError, LEAST_DEPOSIT, Terms, public_forks};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use types::{Address, ForkVersion, PublicKeyBytes, Root, SignatureBytes};
 
 use crate::{Error, Result};
@@ -46,9 +46,10 @@ struct Proof {
 struct Written {
     pubkey: String,
     withdrawal_credentials: String,
-    /// Gwei, as a number or as text. The first two forms of ethdo call it `value`.
+    /// Gwei, as a number or as text. The first two forms of ethdo call it `value`. Not parsed yet: a
+    /// long list in its place would take many times its size.
     #[serde(alias = "value")]
-    amount: Value,
+    amount: Box<RawValue>,
     signature: String,
     fork_version: Option<String>,
     deposit_message_root: Option<String>,
@@ -97,7 +98,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
 impl Written {
     fn entry(&self) -> Result<Entry, &'static str> {
         let key = parse_field("pubkey", &self.pubkey).map_err(|_| "the pubkey is not 48 bytes in hex")?;
-        let gwei = self.amount.as_u64().or_else(|| self.amount.as_str()?.parse().ok());
+        let gwei = self.amount.get().trim_matches('"').parse::<u64>().ok();
         let gwei = gwei.ok_or("the amount is not a whole number of gwei")?;
         let (credentials, proof) = match parse_field("withdrawal_credentials", &self.withdrawal_credentials) {
             Ok(credentials) => (credentials, self.proof()),

@@ -267,14 +267,14 @@ async fn filter_registered<'a>(
         if !is_registered && logged.contains_key(&one.key) {
             return Err(ChainError::Contradiction(one.key).into());
         }
-        let may_skip = work == Work::Remove
-            && (one.item.is_some() || (has_work && removed.contains(one.key.0.as_slice())));
+        let may_skip =
+            work == Work::Remove && (one.item.is_some() || (has_work && removed.contains(&one.key)));
         if !is_registered && !may_skip {
             return Err(Error::NotRegistered { validator: one.key, owner });
         }
         registered.extend(is_registered.then_some(one));
     }
-    if !has_work && !named.iter().any(|one| removed.contains(one.key.0.as_slice())) {
+    if !has_work && !named.iter().any(|one| removed.contains(&one.key)) {
         return Err(Error::NeverRegistered(owner));
     }
     Ok(registered)

@@ -28,6 +28,7 @@ mod branches;
 #[doc(hidden)]
 pub mod chain;
 mod check;
+mod clusters;
 mod deposit_data;
 mod error;
 mod leave;
@@ -41,6 +42,7 @@ mod split;
 mod status;
 mod top_up;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -53,6 +55,7 @@ pub use chain::selection::Selected;
 pub use chain::signer_key::read as read_account_key;
 pub use chain::{Amount, Asset, ChainError, Money, Outcome, Runway, ShownCall};
 pub use check::{Candidate, Check, DepositData, Finding, Report};
+pub use clusters::{ClusterState, ClusterStatus, OwnerState};
 pub use common::Reporter;
 pub use common::networks::by_name_or_file as network;
 pub use contracts_abi::Signer;
@@ -105,6 +108,12 @@ impl Staking {
         self.registry.with_checkpoint(sources).into()
     }
 
+    /// Adds execution clients for the old blocks that the first one has pruned. They may be hosted or slow.
+    #[must_use]
+    pub fn with_history_urls(self, urls: Vec<Url>) -> Self {
+        self.registry.with_history_urls(urls).into()
+    }
+
     /// Adds a beacon node, which tells the validators' effective balance and whether they are live. Without
     /// one, validators are neither registered nor removed unless those checks are waived.
     ///
@@ -135,4 +144,14 @@ impl From<Registry> for Staking {
     fn from(registry: Registry) -> Self {
         Self { registry }
     }
+}
+
+/// Groups items by key, and keeps their order within a group.
+fn grouped<K: Ord, T>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> BTreeMap<K, Vec<T>> {
+    let mut groups = BTreeMap::new();
+    for item in items {
+        // Most groups have one item, and a first push would reserve four.
+        groups.entry(key(&item)).or_insert_with(|| Vec::with_capacity(1)).push(item);
+    }
+    groups
 }

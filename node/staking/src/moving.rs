@@ -161,7 +161,7 @@ impl Staking {
     /// # Errors
     /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail.
     pub async fn move_to(&self, keyshares: &Keyshares, how: Move, signing: Signing) -> Result<Moved> {
-        let (all, owner) = (&keyshares.shares, register::check(&keyshares.shares)?);
+        let (all, owner) = (&keyshares.shares, register::check(&self.registry, &keyshares.shares)?);
         let mover = Mover::open(
             self,
             all.iter().map(|item| item.data.public_key).collect(),
@@ -264,6 +264,7 @@ impl<'a> Mover<'a> {
     async fn move_out(&self, named: &[Selected]) -> Result<Moved> {
         let (history, mut moved) = (self.history().await?, Moved::default());
         let (own, removed) = (self.registered_by(self.owner, &self.keys).await?, history.removed());
+        let registered: BTreeSet<_> = own.iter().copied().collect();
         for validator in self.keys.iter().copied() {
             if let Some(holder) = history.claim(&validator).holder.filter(|holder| *holder != self.owner) {
                 return Err(Error::WrongAccount {
@@ -272,7 +273,7 @@ impl<'a> Mover<'a> {
                     is_signer: self.sends(),
                 });
             }
-            if !own.contains(&validator) && !removed.contains(validator.0.as_slice()) {
+            if !registered.contains(&validator) && !removed.contains(&validator) {
                 return Err(Error::NotRegistered { validator, owner: self.owner });
             }
         }

@@ -129,16 +129,16 @@ impl Staking {
         self.register_with(keyshares, how, signing, false).await
     }
 
-    /// Registers validators; `is_silent` skips the check for another signer.
+    /// Registers validators; a move has made the check for another signer already.
     pub(crate) async fn register_with(
         &self,
         keyshares: &Keyshares,
         how: Register,
         signing: Signing,
-        is_silent: bool,
+        is_moving: bool,
     ) -> Result<ValidatorsRegistered> {
         let (registry, all) = (&self.registry, &keyshares.shares);
-        let owner = check(all)?;
+        let owner = check(registry, all)?;
         let caller = Caller::open(registry, signing, Some(owner)).await?;
         caller.must_be(owner)?;
         let keys: Vec<_> = all.iter().map(|item| item.data.public_key).collect();
@@ -151,7 +151,7 @@ impl Staking {
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
         let Plan { parts, batches, deposits, outlooks } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
-        if !items.is_empty() && !is_silent {
+        if !items.is_empty() && !is_moving {
             registry.must_be_silent(&history, &keys[done.len()..], IF_LIVE, how.allow_live).await?;
             // Unless it was waived, that check has shown the beacon node to be at the head.
             let is_settled = how.allow_short_runway || !how.allow_live;
@@ -161,7 +161,8 @@ impl Staking {
         caller.must_afford(&deposits).await?;
         let mut count = Work::Register.count_in_one_run(&caller, &batches);
         if !caller.sends() {
-            count = count_in_order(registry, &caller, &history, &batches[..count], how.trust_order);
+            count =
+                count_in_order(registry, &caller, &history, &batches[..count], how.trust_order, is_moving);
         }
         let action = |n: usize, to| {
             let what = format!(
@@ -279,6 +280,7 @@ fn count_in_order(
     history: &History,
     batches: &[Batch],
     trust_order: bool,
+    is_moving: bool,
 ) -> usize {
     let has_guards = !caller.only_shows() && registry.generation == Generation::V2;
     let guards_next =
@@ -293,9 +295,10 @@ fn count_in_order(
         ));
         batches.len()
     } else {
+        // `validator move` has no such flag.
+        let advice = if is_moving { "" } else { ". Pass --trust-order to write their files anyway" };
         registry.out.note(format_args!(
-            "stopping after batch {guarded}: if it fails, later batches would still execute with the wrong owner nonces. \
-             Pass --trust-order to write their files anyway"
+            "stopping after batch {guarded}: if it fails, later batches would still execute with the wrong owner nonces{advice}"
         ));
         guarded
     }
@@ -324,15 +327,16 @@ async fn deposits(
     let (mut obstacles, mut deposits) =
         (registry.objections(caller.account, &by_operator).await?, BTreeMap::new());
     let mut outlooks = Outlooks::new();
+    let paid: BTreeSet<_> = paid.iter().map(|item| &item.payload.operator_ids).collect();
+    let mut step = registry.out.steps("computing the clusters' costs", by_cluster.len());
     for (ids, mut added) in by_cluster {
+        step();
         // Before a move within one cluster, that cluster still pays for the validators.
-        let present = history.validators_of(ids);
-        added.retain(|key| !present.contains(key));
+        added.retain(|key| history.registrations().get(key).is_none_or(|present| present.operators != *ids));
         let Quote { outlook, obstacle } = registry.quote_cluster(history, ids, Added::Keys(&added)).await?;
         let funds = outlook.funds;
         let (cluster, mut deposit) = (listed(ids), funding.deposit(registry, &funds)?);
-        let is_repeat = matches!(funding, Funding::Amount(_))
-            && paid.iter().any(|item| item.payload.operator_ids == *ids);
+        let is_repeat = matches!(funding, Funding::Amount(_)) && paid.contains(ids);
         if is_repeat && funds.deposit_for(RESERVE_BLOCKS).is_zero() {
             registry.out.note(format_args!(
                 "cluster {cluster}: --amount is not paid again: the first batch is registered, and the cluster's balance \
@@ -369,10 +373,12 @@ macro_rules! unfit {
 
 /// Checks that all entries are valid, with one owner, consecutive nonces and no duplicate key. Returns the
 /// owner.
-pub(crate) fn check(items: &[Item]) -> Result<Address> {
+pub(crate) fn check(registry: &Registry, items: &[Item]) -> Result<Address> {
     let Some(first) = items.first() else { unfit!("contains no validators") };
     let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
+    let mut step = registry.out.steps("verifying the shares", items.len());
     for item in items {
+        step();
         let data = &item.data;
         item.verify().map_err(|why| Error::Keyshares(format!("validator {}: {why}", data.public_key)))?;
         if data.owner_address != owner {

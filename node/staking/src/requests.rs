@@ -250,6 +250,7 @@ impl Staking {
             }
             request.warning(wanted.len()).map_or(Ok(()), |warning| caller.confirm(&warning))?;
             caller.plan(if caller.sends() { wanted.len() } else { wanted.len().div_ceil(PER_SAFE_FILE) });
+            let mut step = registry.out.steps("requests", wanted.len());
             for place in 0..wanted.len() {
                 transactions.push(match make_request(registry, &mut caller, request, &wanted, place, limits)
                     .await
@@ -259,6 +260,7 @@ impl Staking {
                     }
                     made => made,
                 }?);
+                step();
             }
             caller.finish()?;
         }
@@ -323,12 +325,16 @@ async fn read_beacon_state(
         Request::Withdrawal { .. } => beacon.stakes(keys).await?,
         Request::Consolidation { target } => beacon.stakes(&[keys, &[target]].concat()).await?,
     };
+    let mut by_validator = BTreeMap::<_, Vec<_>>::new();
+    for one in queued {
+        by_validator.entry(one.validator).or_default().push(one.request);
+    }
     Ok(BeaconState {
         account,
         epoch: beacon.epoch(&registry.rules).get(),
         least_age: beacon.spec().await?.shard_committee_period,
         stakes: stakes.into_iter().map(|stake| (stake.public_key, stake)).collect(),
-        queued: queued.into_iter().map(|one| (one.validator, one.request)).collect(),
+        queued: by_validator,
         limits,
     })
 }

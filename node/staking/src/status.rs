@@ -1,17 +1,19 @@
 //! Validators' status on the beacon chain, and the progress of their requests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use alloy_primitives::Address;
+use common::table::{WIDTH, wrap};
 use common::words::plural;
 use contracts_abi::{RegistryEvent, decode, topic};
+use execution::ContractLog;
 use serde::Serialize;
 use types::PublicKeyBytes;
 
 use crate::chain::{ChainError, Money, Registry};
 use crate::requests::{ether, exit_obstacle, withdrawal_address};
-use crate::{Request, Result, Selected, Staking};
+use crate::{Request, Result, Selected, Staking, grouped};
 
 /// A validator's beacon chain status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -84,7 +86,8 @@ impl fmt::Display for ValidatorStatus {
             .try_for_each(|index| write!(f, "\n  consolidating into index {index}"))?;
         self.exit_epoch.iter().try_for_each(|epoch| write!(f, "\n  exit epoch {epoch}"))?;
         if let Some(ExitRequest { block, owner, waits_because: Some(why) }) = &self.exit_request {
-            write!(f, "\n  exit requested by {owner} in block {block}, still pending: {why}")?;
+            let text = format!("exit requested by {owner} in block {block}, still pending: {why}");
+            write!(f, "\n  {}", wrap(&text, WIDTH - 4).join("\n    "))?;
         }
         self.queued_requests.iter().try_for_each(|request| {
             write!(f, "\n  {request} requested by the withdrawal address, not on the beacon chain yet")
@@ -100,13 +103,17 @@ impl Staking {
     /// The beacon node or the execution client does not answer.
     pub async fn status(&self, validators: &[Selected]) -> Result<Vec<ValidatorStatus>> {
         let (registry, beacon) = (&self.registry, self.registry.required_beacon()?);
+        if validators.is_empty() {
+            return Ok(Vec::new());
+        }
         let owners: BTreeMap<_, _> = validators.iter().map(|one| (one.key, one.owner)).collect();
         let mut asked = exit_requests(registry, &owners).await?;
         let stakes = beacon.stakes(&validators.iter().map(|one| one.key).collect::<Vec<_>>()).await?;
         let (epoch, least_age) =
             (beacon.epoch(&registry.rules).get(), beacon.spec().await?.shard_committee_period);
         let addresses = stakes.iter().filter_map(|stake| withdrawal_address(stake).ok()).collect();
-        let (queued, head) = (registry.queued_requests(&addresses).await?, registry.block_number().await?);
+        let queued = grouped(registry.queued_requests(&addresses).await?, |one| one.validator);
+        let head = registry.block_number().await?;
         let status = |stake: &api_client::Stake| {
             let (key, found, address) =
                 (stake.public_key, stake.validator.as_ref(), withdrawal_address(stake).ok());
@@ -141,8 +148,10 @@ impl Staking {
                     waits_because: exit_epoch.is_none().then(|| why(block)),
                 }),
                 queued_requests: queued
-                    .iter()
-                    .filter(|one| one.validator == key && Some(one.sender) == address)
+                    .get(&key)
+                    .into_iter()
+                    .flatten()
+                    .filter(|one| Some(one.sender) == address)
                     .map(|one| one.request)
                     .collect(),
             }
@@ -157,8 +166,13 @@ async fn exit_requests(
     registry: &Registry,
     owners: &BTreeMap<PublicKeyBytes, Option<Address>>,
 ) -> Result<BTreeMap<PublicKeyBytes, (u64, Address)>, ChainError> {
-    let (topics, mut found) = (vec![topic("ValidatorExited").into_iter().collect()], BTreeMap::new());
-    for log in registry.unpruned_logs(topics, "exit requests").await? {
+    let mut topics = vec![topic("ValidatorExited").into_iter().collect()];
+    // Clients limit the values of a topic, so only a single owner is left to their index.
+    if let [Some(owner)] = Vec::from_iter(BTreeSet::from_iter(owners.values()))[..] {
+        topics.push(vec![owner.into_word()]);
+    }
+    let mut found = BTreeMap::new();
+    let take = |log: ContractLog| {
         if let Ok(Some(RegistryEvent::ValidatorExited { owner, public_key, .. })) =
             decode(&log.topics, &log.data)
             && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())
@@ -166,6 +180,7 @@ async fn exit_requests(
         {
             found.insert(key, (log.block.number, owner));
         }
-    }
+    };
+    registry.each_unpruned_log(topics, "exit requests", take).await?;
     Ok(found)
 }

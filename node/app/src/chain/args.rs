@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::Address;
 use anyhow::Context;
 use clap::{ArgGroup, Args};
+use common::address;
 use common::files::read_secret;
 use common::words::by_count;
-use common::{address, networks, urls};
 use crypto::keystore::decrypt_account_key;
 use keyshares::Keyshares;
 use serde::Serialize;
@@ -19,13 +18,11 @@ pub use staking::chain::committee;
 use staking::chain::nodes::{self, Activity, parse_url};
 use staking::chain::{Action, Caller, Funds, Registry, signer_key};
 use staking::{
-    Amount, Asset, Bulk, ChainError, Funding, Money, Outcome, Runway, Selected, Signer, Signing, Sources,
-    Staking, Wallet,
+    Amount, Asset, Bulk, Funding, Money, Outcome, Runway, Selected, Signer, Signing, Sources, Wallet,
 };
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
-use crate::commands::node_args::locate;
 use crate::exit::{Exit, reported, usage};
 use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
@@ -34,16 +31,16 @@ use daemon::keys::password;
 
 /// Selects the network and execution client.
 #[derive(Debug, Clone, Default, Args)]
-#[command(group = ArgGroup::new("client").required(true).multiple(true))]
 pub struct ChainArgs {
-    /// Configuration of a node, for its network, execution.urls and first beacon node; flags override it
-    #[arg(long, value_name = "FILE", group = "client")]
+    /// Configuration of a node, for its network and clients; flags override it. By default the file that
+    /// `capstan init` wrote, unless both --network and --execution-url are given
+    #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// Name of a built-in network, or a network file
-    #[arg(long, value_name = "NAME|FILE", required_unless_present = "config")]
+    #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// JSON-RPC URL of an execution client (http, https, ws or wss)
-    #[arg(long, value_name = "URL", group = "client")]
+    #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
     /// Checkpoint to use instead of old events.
     #[command(flatten)]
@@ -54,13 +51,13 @@ pub struct ChainArgs {
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
     /// API URL of your own node that serves checkpoints; trusted without a digest
-    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "client", help_heading = BASIS)]
+    #[arg(long, value_name = "URL", conflicts_with = "checkpoint", help_heading = BASIS)]
     pub node_url: Option<String>,
     /// File with that node's API token
     #[arg(long, value_name = "FILE", requires = "node_url", help_heading = BASIS)]
     pub node_token_file: Option<PathBuf>,
     /// Checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
-    #[arg(long, value_name = "FILE|URL", requires = "client", help_heading = BASIS)]
+    #[arg(long, value_name = "FILE|URL", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
     /// Expected digest of the checkpoint
     #[arg(long, value_name = "0xDIGEST", requires = "checkpoint", help_heading = BASIS)]
@@ -70,6 +67,10 @@ pub struct BasisArgs {
 const BASIS: &str = "Start from a checkpoint (takes seconds)";
 
 impl BasisArgs {
+    pub(crate) const fn is_given(&self) -> bool {
+        self.node_url.is_some() || !self.checkpoint.is_empty()
+    }
+
     /// Adds the checkpoint sources, if any, to `registry`. Parsed here, as clap's errors would print a URL
     /// with its secret.
     pub(crate) fn apply_to(&self, registry: Registry) -> anyhow::Result<Registry> {
@@ -87,59 +88,6 @@ impl BasisArgs {
             }
         };
         Ok(registry.with_checkpoint(sources))
-    }
-}
-
-impl ChainArgs {
-    /// Opens the network's registry.
-    ///
-    /// # Errors
-    /// The network cannot be read, or [`ChainError`].
-    pub async fn open(&self) -> anyhow::Result<Registry> {
-        let config = self.config.as_deref().map(locate).transpose()?;
-        let named =
-            config.as_ref().filter(|config| config.network.name.is_some() || config.network.file.is_some());
-        let network = match (&self.network, named) {
-            (Some(network), _) => networks::by_name_or_file(network)?,
-            (None, Some(config)) => daemon::setup::rules(config)?,
-            (None, None) => return Err(usage("the configuration names no network: pass --network")),
-        };
-        network.warning().inspect(|warning| Output::new(false).note(format_args!("warning: {warning}")));
-        let clients = match &self.execution_url {
-            Some(url) => vec![urls::only(url).map_err(|why| usage(format!("--execution-url: {why}")))?],
-            None => config.iter().flat_map(|config| config.execution.urls.clone()).collect(),
-        };
-        let mut first_failure = None;
-        for url in clients {
-            match Registry::open(&url, &network).await {
-                Ok(registry) => {
-                    return self.basis.apply_to(registry.with_reporter(Arc::new(Output::new(false))));
-                }
-                Err(error @ ChainError::Url { .. }) => return Err(usage(error.to_string())),
-                Err(error) => first_failure = first_failure.or(Some(error)),
-            }
-        }
-        Err(first_failure.map_or_else(
-            || usage("the configuration names no execution client: pass --execution-url"),
-            Into::into,
-        ))
-    }
-
-    /// As [`Self::open`], reporting to `out`, so that `--json` never prompts.
-    pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
-        Ok(self.open().await?.with_reporter(Arc::new(out)))
-    }
-
-    /// Returns `flag`, or else the first configured beacon node URL.
-    pub(crate) fn beacon_url(&self, flag: Option<&str>) -> anyhow::Result<Option<String>> {
-        match (flag, &self.config) {
-            (None, Some(file)) => Ok(locate(file)?.beacon.urls.into_iter().next()),
-            (flag, _) => Ok(flag.map(str::to_owned)),
-        }
-    }
-
-    pub(crate) async fn staking(&self, out: Output) -> anyhow::Result<Staking> {
-        Ok(self.registry(out).await?.into())
     }
 }
 
@@ -195,8 +143,9 @@ impl SendArgs {
         Duration::from_secs(self.wait_seconds)
     }
 
-    /// Builds the signing options and key.
-    pub(crate) fn signing(&self, out: Output) -> anyhow::Result<Signing> {
+    /// Builds the signing options and key for calls on `chain`.
+    pub(crate) fn signing(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Signing> {
+        chain.tell_default(out)?;
         let mut signing = Signing::new(if let Some(file) = &self.signer_key_file {
             Wallet::Key(signer_key::read(file)?)
         } else if let Some(file) = &self.signer_keystore {

@@ -1,6 +1,7 @@
 //! The arguments of the staking commands, and the parts of [`staking`] that they are made of.
 
 pub mod args;
+mod clients;
 pub mod stake_args;
 
 pub use keyshares::{self, nonce};

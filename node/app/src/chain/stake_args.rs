@@ -6,6 +6,7 @@ use clap::Args;
 use staking::chain::Registry;
 
 use super::args::ChainArgs;
+use crate::exit::usage;
 use crate::output::Output;
 
 /// Where effective balances come from. The largest figure counts.
@@ -29,22 +30,34 @@ impl StakeArgs {
         Self { beacon_url: url.map(str::to_owned), ..Self::default() }
     }
 
-    /// Opens the registry of `chain` with these sources, and with the beacon node of its configuration.
+    /// Opens the registry of `chain` with these sources, and with a beacon node of its configuration.
     pub(crate) async fn open(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
-        let registry = self.open_without_beacon(chain, out).await?;
-        Ok(match chain.beacon_url(self.beacon_url.as_deref())? {
-            Some(url) => registry.with_beacon_node(&url).await?,
-            None => registry,
-        })
+        let registry = self.open_for_call(chain, out).await?;
+        if let Err(failure @ staking::Error::Beacon(_)) = registry.usable_beacon() {
+            return Err(failure.into());
+        }
+        Ok(registry)
+    }
+
+    /// As [`Self::open`], for a command that cannot do without a beacon node.
+    pub(crate) async fn open_with_beacon(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+        if chain.beacon_urls(self.beacon_url.as_deref())?.is_empty() {
+            return Err(usage(
+                "this command needs a beacon node: pass --beacon-url, or a --config that names one",
+            ));
+        }
+        self.open(chain, out).await
     }
 
     /// As [`Self::open`], but a beacon node that cannot be used fails only the checks that need it.
     pub(crate) async fn open_for_call(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
-        let registry = self.open_without_beacon(chain, out).await?;
-        Ok(match chain.beacon_url(self.beacon_url.as_deref())? {
-            Some(url) => registry.trying_beacon_node(&url).await,
-            None => registry,
-        })
+        let mut registry = self.open_without_beacon(chain, out).await?;
+        for url in chain.beacon_urls(self.beacon_url.as_deref())? {
+            if registry.beacon().is_none() {
+                registry = registry.trying_beacon_node(&url).await;
+            }
+        }
+        Ok(registry)
     }
 
     /// Opens the registry of `chain` with the other sources.

@@ -63,5 +63,11 @@ pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
             Action { to: Some(registry.token().await?), ..action }
         }
     };
-    call_and_print(Caller::open(&registry, call.send.signing(out)?, None).await?, action, None, out).await
+    call_and_print(
+        Caller::open(&registry, call.send.signing(&call.chain, out)?, None).await?,
+        action,
+        None,
+        out,
+    )
+    .await
 }

@@ -188,7 +188,7 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     let first = registry
         .operator_terms(*named.first().ok_or_else(|| usage("specify the operator with --id"))?)
         .await?;
-    let caller = Caller::open(&registry, call.send.signing(out)?, Some(first.owner)).await?;
+    let caller = Caller::open(&registry, call.send.signing(&call.chain, out)?, Some(first.owner)).await?;
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
         ManageCommand::Fee(command) => fee(command, &registry, &caller).await?,

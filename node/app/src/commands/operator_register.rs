@@ -14,7 +14,6 @@ use daemon::keys::password;
 use daemon::setup::operator_public_key;
 use serde::Serialize;
 
-use super::node_args::locate;
 use crate::chain::args::{ChainArgs, SendArgs};
 use crate::chain::{Action, Amount, Caller, Money, Outcome, ShownCall};
 use crate::exit::usage;
@@ -28,8 +27,8 @@ pub struct OperatorRegisterArgs {
     /// Network and execution client.
     #[command(flatten)]
     pub chain: ChainArgs,
-    /// The operator key file [default: that of --config]
-    #[arg(long, value_name = "FILE", required_unless_present = "config")]
+    /// The operator key file [default: that of the configuration]
+    #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
     /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
@@ -123,8 +122,12 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
     let key = public_key(args, out)?.to_base64();
     let registry = args.chain.registry(out).await?;
     // The sender becomes the owner, so `--calldata` can assume any account.
-    let mut caller =
-        Caller::open(&registry, args.send.signing(out)?, args.send.calldata.then_some(Address::ZERO)).await?;
+    let mut caller = Caller::open(
+        &registry,
+        args.send.signing(&args.chain, out)?,
+        args.send.calldata.then_some(Address::ZERO),
+    )
+    .await?;
     let fee = args.fee.of(registry.asset())?;
     let (outcome, events) = caller
         .make(Action::new("register an operator", call::operator::register(&key, fee.units, args.private)))
@@ -156,7 +159,10 @@ fn registered_id(event: &RegistryEvent, key: &str) -> Option<u64> {
 /// that the node can use the registered key.
 fn public_key(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorPublicKey> {
     let Some(key) = &args.key else {
-        let mut config = locate(args.chain.config.as_deref().ok_or_else(|| usage(NO_KEY))?)?;
+        let mut config = args
+            .chain
+            .configuration()?
+            .ok_or_else(|| usage("no operator key specified: pass --key or --config"))?;
         config.operator.password_file = args.password_file.clone().or(config.operator.password_file);
         return operator_public_key(&config, out)?.ok_or_else(|| usage(NO_KEY));
     };

@@ -7,6 +7,7 @@ use std::fmt;
 use alloy_primitives::Address;
 use clap::{Args, ValueEnum};
 use common::address;
+use common::table::{Column, Table, WIDTH, wrap};
 use common::time::iso8601;
 use contracts_abi::view::accounting::DeclaredFee;
 use serde::Serialize;
@@ -139,6 +140,23 @@ impl OperatorList {
         Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
     }
 
+    fn row(&self, one: &ListedOperator, has_fees: bool) -> Vec<String> {
+        let access = match (one.is_removed, one.is_private) {
+            (true, _) => "removed",
+            (false, true) => "private",
+            (false, false) => "public",
+        };
+        let Activity { heard, heard_because, participation_percent, .. } = &one.activity;
+        vec![
+            one.id.to_string(),
+            if has_fees { one.fee_per_year.to_string() } else { String::new() },
+            access.to_owned(),
+            format!("{} of {}", one.validators, self.validator_limit),
+            participation_percent.map_or_else(|| "unknown".to_owned(), |percent| format!("{percent}%")),
+            if *heard == Answer::Unknown { "unknown" } else { heard_because }.to_owned(),
+        ]
+    }
+
     /// The distinct reasons why operators' activity is unknown.
     fn unknown_because(&self) -> BTreeSet<&str> {
         let unknown = self.operators.iter().filter(|one| one.activity.heard == Answer::Unknown);
@@ -151,28 +169,19 @@ impl fmt::Display for OperatorList {
         if self.operators.is_empty() {
             return writeln!(f, "no operator matches");
         }
-        writeln!(
-            f,
-            "{:>6}  {:<20}  {:<8}  {:>13}  took part  last heard",
-            "id", "fee a year", "access", "validators"
-        )?;
-        for one in &self.operators {
-            let access = match (one.is_removed, one.is_private) {
-                (true, _) => "removed",
-                (false, true) => "private",
-                (false, false) => "public",
-            };
-            let load = format!("{} of {}", one.validators, self.validator_limit);
-            let Activity { heard, heard_because, participation_percent, .. } = &one.activity;
-            let part =
-                participation_percent.map_or_else(|| "unknown".to_owned(), |percent| format!("{percent}%"));
-            let heard = if *heard == Answer::Unknown { "unknown" } else { heard_because };
-            writeln!(
-                f,
-                "{:>6}  {:<20}  {access:<8}  {load:>13}  {part:>9}  {heard}",
-                one.id.get(),
-                one.fee_per_year
-            )?;
+        let columns = vec![
+            Column::number("id"),
+            Column::text("fee a year"),
+            Column::text("access"),
+            Column::number("validators"),
+            Column::number("took part"),
+            Column::text("last heard"),
+        ];
+        let has_fees = self.operators.iter().any(|one| !one.fee.units.is_zero());
+        let rows = self.operators.iter().map(|one| self.row(one, has_fees)).collect();
+        write!(f, "{}", Table::new(1, columns, rows))?;
+        if !has_fees {
+            writeln!(f, "none of these operators charges a fee")?;
         }
         for one in &self.operators {
             if let Some(FeeIncrease { fee_per_year, execute_from, .. }) = &one.declared_fee {
@@ -183,7 +192,9 @@ impl fmt::Display for OperatorList {
                 )?;
             }
         }
-        self.unknown_because().iter().try_for_each(|why| writeln!(f, "unknown: {why}"))
+        self.unknown_because()
+            .iter()
+            .try_for_each(|why| writeln!(f, "{}", wrap(&format!("unknown: {why}"), WIDTH).join("\n")))
     }
 }
 

@@ -66,6 +66,8 @@ Example:
 pub(crate) const CLUSTER_LIST: &str = "\
 The runway is the time until anyone may liquidate the cluster, at today's fees. With --beacon-url
 it counts stake that the oracles have not reported yet. LIQUIDATABLE means that no runway is left.
+With --json it also gives what a contract call is built from: each owner's nonce, and each cluster's
+state and validators (POOLS.md).
 
 Example:
   capstan cluster list --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -184,6 +186,7 @@ pub(crate) const VALIDATOR_STATUS: &str = "\
 Shows status, balance and withdrawal address, entries in the beacon chain's queues, and requests
 that have not reached the beacon chain: exits requested from the operators (with the reason for the
 delay), and requests from the withdrawal address. Works for any validator, on SSV or not.
+With --owner and no keys, it shows all validators that the owner has registered.
 
 Example:
   capstan validator status --network hoodi --execution-url http://127.0.0.1:8545 \\

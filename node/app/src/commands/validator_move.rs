@@ -11,7 +11,6 @@ use crate::output::Output;
 
 /// Move running validators
 #[derive(Debug, Args)]
-#[command(mut_arg("beacon_url", |arg| arg.required(true)))]
 pub struct ValidatorMoveArgs {
     #[command(flatten)]
     chain: ChainArgs,
@@ -60,10 +59,10 @@ struct Risks {
 /// # Errors
 /// As `validator register` and `validator remove`; the move is not complete (exit code 3).
 pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
-    let named = args.selection.read()?;
+    let mut named = args.selection.read()?;
     let target = match args.selection.keyshares.as_slice() {
         _ if args.out => None,
-        [file] => Some(Keyshares::read(file)?),
+        [_] => Some(Keyshares::new(named.drain(..).filter_map(|one| one.item).collect(), 0)),
         _ => {
             return Err(usage(
                 "pass exactly one --keyshares file with the new shares, or pass --out to move the validators out of SSV",
@@ -75,8 +74,8 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
     (how.trust_removal, how.proposal_epochs) = (args.risks.trust_removal, args.proposal_epochs);
     how.register.allow_short_runway = args.risks.runway.allow_short_runway;
-    let staking = Staking::from(args.stake.open(&args.chain, out).await?);
-    let signing = args.send.signing(out)?;
+    let staking = Staking::from(args.stake.open_with_beacon(&args.chain, out).await?);
+    let signing = args.send.signing(&args.chain, out)?;
     let moved = match &target {
         Some(keyshares) => staking.move_to(keyshares, how, signing).await?,
         None => staking.move_out(&named, how, signing).await?,

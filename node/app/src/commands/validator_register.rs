@@ -82,7 +82,7 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     (how.allow_live, how.ignore_other_owner) = (args.overrides.allow_live, args.overrides.ignore_other_owner);
     how.allow_short_runway = args.overrides.runway.allow_short_runway;
     let staking = Staking::from(args.stake.open_for_call(&args.chain, out).await?);
-    match staking.register(&file, how, args.send.signing(out)?).await {
+    match staking.register(&file, how, args.send.signing(&args.chain, out)?).await {
         Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
             Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))
         }

@@ -63,7 +63,8 @@ pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
     let named = args.of.selection.read()?;
     let registry =
         StakeArgs::of_beacon(args.beacon_url.as_deref()).open_for_call(&args.of.chain, out).await?;
-    let done = Staking::from(registry).leave_as(leaving, &named, args.of.send.signing(out)?).await?;
+    let done =
+        Staking::from(registry).leave_as(leaving, &named, args.of.send.signing(&args.of.chain, out)?).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }
@@ -76,7 +77,7 @@ pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
     let named = args.of.selection.read()?;
     let staking = args.of.chain.staking(out).await?;
-    let done = staking.leave_as(leaving, &named, args.of.send.signing(out)?).await?;
+    let done = staking.leave_as(leaving, &named, args.of.send.signing(&args.of.chain, out)?).await?;
     out.result(&done, &done)
 }
 

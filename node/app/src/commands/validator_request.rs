@@ -7,7 +7,7 @@ use staking::{Amount, Asset, Request, RequestLimits};
 use types::PublicKeyBytes;
 
 use super::staking_help as help;
-use super::validator_status::ValidatorStatusArgs;
+use super::validator_status::BeaconSelectionArgs;
 use crate::chain::args::SendArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -60,7 +60,7 @@ pub enum RequestCommand {
 #[derive(Debug, Args)]
 pub struct RequestArgs {
     #[command(flatten)]
-    validators: ValidatorStatusArgs,
+    validators: BeaconSelectionArgs,
     /// Maximum system contract fee per request; 0.0001eth by default
     #[arg(long, value_name = "AMOUNT")]
     max_fee: Option<Amount>,
@@ -103,7 +103,8 @@ pub async fn run(command: &RequestCommand, out: Output) -> anyhow::Result<()> {
     let (staking, named) = args.validators.open(out).await?;
     limits.skip_unfit = args.skip_unfit;
     let keys: Vec<_> = named.iter().map(|one| one.key).collect();
-    let done = staking.request(request, &keys, limits, args.send.signing(out)?).await?;
+    let done =
+        staking.request(request, &keys, limits, args.send.signing(&args.validators.chain, out)?).await?;
     out.result(&done, &done)?;
     match done.unfit.len() {
         0 => Ok(()),

@@ -1,5 +1,6 @@
 //! `capstan validator split`: keystores to key shares.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -179,12 +180,13 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
 /// Parses `--operators`, then each `--spread`.
 fn committees(args: &ValidatorSplitArgs) -> anyhow::Result<Vec<Vec<OperatorId>>> {
     let mut all = vec![committee(&args.operators)?];
+    let mut seen = BTreeSet::from_iter(all.clone());
     for text in &args.spread {
         let ids: Result<Vec<_>, _> = text.split(',').map(|id| id.trim().parse()).collect();
         let ids = committee(&ids.map_err(|_| {
             usage(format!("--spread {text} is not a list of operator ids, such as 1,2,3,5"))
         })?)?;
-        if all.contains(&ids) {
+        if !seen.insert(ids.clone()) {
             return Err(usage(format!(
                 "duplicate committee {text}: committees must differ in at least one operator"
             )));

@@ -365,7 +365,7 @@ async fn an_operators_own_certificate_is_believed_when_it_is_given() {
     world.command(&ping("own.pem")).await.unwrap();
     assert!(world.command(&ping("authority.pem")).await.is_err(), "another one");
     let missing = world.command(&ping("missing.pem")).await.unwrap_err();
-    assert_eq!(crate::exit::Exit::of(&missing), crate::exit::Exit::Failed, "it may still come");
+    assert_eq!(crate::exit::Exit::of(&missing), crate::exit::Exit::Usage);
     let listed = fs::read_to_string(&file).unwrap().replace("127.0.0.1", "localhost");
     fs::write(&file, listed).unwrap();
     assert!(world.command(&ping("own.pem")).await.is_err(), "under another name");

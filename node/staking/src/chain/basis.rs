@@ -39,6 +39,7 @@ type FetchedCheckpoint = (BlockRef, Arc<Mutex<File>>);
 pub(super) struct CheckpointState {
     /// The checkpoint's block.
     pub block: Option<BlockRef>,
+    /// Ascending by id.
     pub operators: Vec<Operator>,
     /// The next nonce of every owner.
     pub nonces: BTreeMap<Address, u64>,
@@ -67,7 +68,12 @@ impl CheckpointState {
                 Row::Cluster(_) | Row::Registration(_) => {}
             }
         }
+        before.operators.sort_by_key(|row| row.id);
         Ok(before)
+    }
+
+    pub fn has_operator(&self, id: OperatorId) -> bool {
+        self.operators.binary_search_by_key(&id.get(), |row| row.id).is_ok()
     }
 
     pub fn next_nonce(&self, owner: Address) -> u64 {
@@ -93,7 +99,7 @@ impl Registry {
                 "starting from the checkpoint at block {}, digest {}",
                 block.number, found.head.digest
             ));
-            let oldest = self.rpc.oldest_block(block.number.saturating_add(1)).await?;
+            let oldest = self.coverage(block.number.saturating_add(1)).await?.first;
             if oldest > block.number.saturating_add(1) {
                 return Err(ChainError::OldCheckpoint { block: block.number });
             }
@@ -143,7 +149,7 @@ impl Registry {
             return Ok((found, true));
         };
         let first = first.max(self.rules.deploy_block);
-        let oldest = self.rpc.oldest_block(first).await?;
+        let coverage = self.coverage(first).await?;
         let topics = vec![topic("ValidatorRemoved").into_iter().collect()];
         let removal = |log: ContractLog| {
             let Some(RegistryEvent::ValidatorRemoved { owner, public_key, cluster, .. }) = event(&log) else {
@@ -155,11 +161,11 @@ impl Registry {
         };
         let query = Query { contract: self.address, topics };
         let take = |_, logs: Vec<ContractLog>| found.extend(logs.into_iter().filter_map(removal));
-        self.rpc.each_log(&query, oldest..=last.number, take).await?;
+        self.each_log(&coverage, &query, last.number, take).await?;
         let mut is_certain = found.len() == owners.len();
         // A missing removal is either older, or the client omitted its log.
         if !is_certain
-            && oldest <= first
+            && coverage.first <= first
             && let Ok(logs) = self.verified_since(&query.topics, first).await
         {
             found.extend(logs.into_iter().filter_map(removal));
@@ -180,17 +186,16 @@ impl Registry {
         let mut counts = BTreeMap::<&[OperatorId], u32>::new();
         registrations.values().for_each(|one| *counts.entry(&one.operators).or_default() += 1);
         let clusters = history.clusters();
+        let tuples: BTreeMap<_, _> = before.clusters.iter().map(|row| (&row.operators, row.tuple)).collect();
+        let mut step = self.out.steps("comparing the checkpoint with the contract", clusters.len());
         for ids in &clusters {
+            step();
             let (cluster, name) = (history.cluster(ids), common::words::listed(ids));
             if counts.remove(ids.as_slice()).unwrap_or_default() != cluster.cluster.validator_count {
                 return refuse(format!("the cluster of operators {name} has a different validator count"));
             }
             // A tuple from the logs needs no confirmation, and may be outdated by the next block.
-            if before
-                .clusters
-                .iter()
-                .any(|row| row.operators == cluster.operator_ids && row.tuple == cluster.cluster)
-            {
+            if tuples.get(&cluster.operator_ids) == Some(&cluster.cluster) {
                 match self.funds(owner, &cluster).await {
                     Err(ChainError::Reverted(_)) => {
                         let keys = history.validators_of(ids);

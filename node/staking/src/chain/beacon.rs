@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use types::rules::BeaconSpec;
 use types::{Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
 
-use crate::deposit_data;
+use crate::{deposit_data, grouped};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pending queues are cached for this multiple of their fetch time: the response is large on mainnet.
@@ -48,12 +48,48 @@ pub struct Beacon {
 /// The cached pending queues, with their expiry time.
 type CachedQueues = (Instant, Weak<Queues>);
 
-/// A beacon node may lack any of these.
+/// The pending queues, indexed, as they are asked about each cluster. A beacon node may lack any of them.
 #[derive(Debug)]
 struct Queues {
-    deposits: Result<Vec<PendingDeposit>, BeaconFailure>,
-    consolidations: Result<Vec<PendingConsolidation>, BeaconFailure>,
-    withdrawals: Result<Vec<PendingWithdrawal>, BeaconFailure>,
+    deposits: Result<BTreeMap<PublicKeyBytes, Vec<PendingDeposit>>, BeaconFailure>,
+    consolidations: Result<Consolidations, BeaconFailure>,
+    /// By validator index.
+    withdrawals: Result<BTreeMap<u64, Vec<PendingWithdrawal>>, BeaconFailure>,
+}
+
+/// Queued consolidations, with their places in the queue.
+#[derive(Debug)]
+struct Consolidations {
+    by_source: BTreeMap<u64, Vec<(usize, PendingConsolidation)>>,
+    by_target: BTreeMap<u64, Vec<(usize, PendingConsolidation)>>,
+}
+
+impl Consolidations {
+    fn of(queue: &[PendingConsolidation]) -> Self {
+        let placed = || queue.iter().copied().enumerate();
+        Self {
+            by_source: grouped(placed(), |(_, one)| one.source_index),
+            by_target: grouped(placed(), |(_, one)| one.target_index),
+        }
+    }
+
+    /// Those that take stake from these validators, or may bring them stake by any way, in the queue's order.
+    fn concerning(&self, mut indices: Vec<u64>) -> Vec<PendingConsolidation> {
+        let mut found = BTreeMap::new();
+        let leaving: Vec<_> =
+            indices.iter().filter_map(|index| self.by_source.get(index)).flatten().collect();
+        let mut seen = BTreeSet::new();
+        while let Some(index) = indices.pop() {
+            for &(place, one) in
+                self.by_target.get(&index).filter(|_| seen.insert(index)).into_iter().flatten()
+            {
+                found.insert(place, one);
+                indices.push(one.source_index);
+            }
+        }
+        found.extend(leaving.into_iter().copied());
+        found.into_values().collect()
+    }
 }
 
 /// Which of some validators attested in one epoch.
@@ -171,8 +207,10 @@ impl Beacon {
         }
         let shared = Arc::clone(&queues);
         let verify = move || {
-            for deposit in shared.deposits.iter().flatten() {
-                stakes.entry(deposit.pubkey).and_modify(|stake| add_pending_deposit(stake, deposit, fork));
+            for (key, stake) in &mut stakes {
+                for deposit in shared.deposits.iter().filter_map(|all| all.get(key)).flatten() {
+                    add_pending_deposit(stake, deposit, fork);
+                }
             }
             stakes
         };
@@ -182,17 +220,16 @@ impl Beacon {
             stakes.values_mut().filter_map(|stake| Some((stake.validator.as_ref()?.index, stake))).collect();
         let compounds =
             by_index.values().filter_map(|stake| stake.credentials()).any(|of| of.0[0] == COMPOUNDING);
-        for PendingWithdrawal { validator_index, amount } in queues.withdrawals.iter().flatten() {
-            let add = |stake: &mut &mut Stake| {
-                stake.pending_withdrawals = stake.pending_withdrawals.saturating_add(*amount);
-            };
-            by_index.entry(*validator_index).and_modify(add);
+        for (index, stake) in &mut by_index {
+            let own = queues.withdrawals.iter().filter_map(|all| all.get(index)).flatten();
+            stake.pending_withdrawals = own.map(|one| one.amount).fold(0, u64::saturating_add);
         }
+        let consolidations = queues.consolidations.as_ref();
+        let consolidations =
+            consolidations.map(|all| all.concerning(by_index.keys().copied().collect())).unwrap_or_default();
         // In reverse, since a target may be a later source.
         let mut reached = BTreeMap::<u64, Vec<u64>>::new();
-        for &PendingConsolidation { source_index, target_index } in
-            queues.consolidations.iter().flatten().rev()
-        {
+        for PendingConsolidation { source_index, target_index } in consolidations.into_iter().rev() {
             by_index.entry(source_index).and_modify(|stake| stake.consolidating_into = Some(target_index));
             let mut targets = reached.get(&target_index).cloned().unwrap_or_default();
             targets.extend(by_index.contains_key(&target_index).then_some(target_index));
@@ -282,10 +319,13 @@ impl Beacon {
         {
             return queues;
         }
+        let deposits = self.nodes.pending_deposits().await;
+        let consolidations = self.nodes.pending_consolidations().await;
+        let withdrawals = self.nodes.pending_withdrawals().await;
         let queues = Arc::new(Queues {
-            deposits: self.nodes.pending_deposits().await.map_err(Into::into),
-            consolidations: self.nodes.pending_consolidations().await.map_err(Into::into),
-            withdrawals: self.nodes.pending_withdrawals().await.map_err(Into::into),
+            deposits: deposits.map(|all| grouped(all, |one| one.pubkey)).map_err(Into::into),
+            consolidations: consolidations.map(|all| Consolidations::of(&all)).map_err(Into::into),
+            withdrawals: withdrawals.map(|all| grouped(all, |one| one.validator_index)).map_err(Into::into),
         });
         let (until, kept) = (Instant::now() + began.elapsed() * CACHE_TIME_FACTOR, Arc::clone(&queues));
         *latest = Some((until, Arc::downgrade(&queues)));
@@ -418,5 +458,17 @@ fn add_pending_deposit(stake: &mut Stake, deposit: &PendingDeposit, fork: ForkVe
         |signature| deposit_data::is_signed(&pubkey, withdrawal_credentials, amount, &signature, fork);
     if stake.credentials().is_some() || signature.is_none_or(is_signed) {
         stake.pending_deposits.push(QueuedDeposit { withdrawal_credentials, amount });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consolidations_are_followed_through_other_validators_and_keep_their_order() {
+        let queue = [(1, 2), (8, 9), (2, 3), (3, 4), (4, 5), (2, 1)]
+            .map(|(source_index, target_index)| PendingConsolidation { source_index, target_index });
+        assert_eq!(Consolidations::of(&queue).concerning(vec![3]), [0, 2, 3, 5].map(|place| queue[place]));
     }
 }

@@ -119,6 +119,7 @@ impl Bulk {
         caller.plan(now.len());
         let calls = u64::try_from(now.len()).unwrap_or(u64::MAX);
         let mut progress = (caller.sends() && calls > 1).then(|| registry.out.begin("batches", calls));
+        let mut step = (!caller.sends()).then(|| registry.out.steps("preparing the calls", now.len()));
         let mut transactions = Vec::with_capacity(now.len());
         for (index, batch) in now.iter().enumerate() {
             let place = format!("batch {} of {total}", index + 1);
@@ -134,6 +135,7 @@ impl Bulk {
                 history.extend(block, events);
             }
             transactions.push(BatchOutcome { batch: batch.clone(), outcome });
+            step.iter_mut().for_each(|step| step());
             progress.iter_mut().for_each(|progress| progress(u64::try_from(index + 1).unwrap_or(u64::MAX)));
         }
         caller.finish()?;

@@ -17,8 +17,9 @@ use types::{OperatorId, PublicKeyBytes};
 use super::basis::CheckpointState;
 use super::error::ChainError;
 use super::eth::event;
-use super::history::{Standing, apply_operator_event, checkpoint_operators, operator_topics, owner_topics};
-use super::registry::{Found, Proof, Registry};
+use super::history::{operator_topics, owner_topics};
+use super::known_operators::KnownOperators;
+use super::registry::{Found, Output, Proof, Registry};
 
 /// Cached verified logs, with the owner and keys that they cover.
 pub(super) type CachedLogs = (Address, BTreeSet<PublicKeyBytes>, CompleteLogs);
@@ -79,11 +80,12 @@ impl Registry {
         let found = self
             .logs_where(&vec![[owner_topics(), of_operators.clone()].concat()], keep, earlier, proof)
             .await?;
-        *latest = Some((
-            owner,
-            keys,
-            CompleteLogs { logs: found.logs.clone(), end: found.verified, ..CompleteLogs::default() },
-        ));
+        // Unverified logs are never read on from.
+        if found.verified.is_some() {
+            let logs =
+                CompleteLogs { logs: found.logs.clone(), end: found.verified, ..CompleteLogs::default() };
+            *latest = Some((owner, keys, logs));
+        }
         Ok(found)
     }
 }
@@ -138,22 +140,29 @@ pub(super) fn replay(
     logs: &[ContractLog],
     asked_about: Address,
     keys: &[PublicKeyBytes],
+    out: &Output,
 ) -> BTreeMap<PublicKeyBytes, Claim> {
+    if keys.is_empty() {
+        return BTreeMap::new();
+    }
     let mut claims = claims_in_checkpoint(before, asked_about, keys);
-    let (events, added): (Vec<_>, _) = (logs.iter().map(event).collect(), topic("ValidatorAdded"));
-    let (mut operators, mut nonces) = (checkpoint_operators(before), before.nonces.clone());
-    for (log, event) in logs.iter().zip(&events) {
+    let added = topic("ValidatorAdded");
+    let mut operators = KnownOperators::of_checkpoint(before);
+    let mut nonces = before.nonces.clone();
+    let mut step = out.steps("verifying the registrations", logs.len());
+    for log in logs {
+        step();
         let mut used = 0;
         if log.topics.first() == added.as_ref() {
             let next =
                 nonces.entry(Address::from_word(log.topics.get(1).copied().unwrap_or_default())).or_insert(0);
             used = std::mem::replace(next, nonce::later(*next, 1));
         }
-        let Some(event) = event else { continue };
-        apply_operator_event(&mut operators, event);
+        let Some(event) = &event(log) else { continue };
+        operators.apply(event);
         let Some(claim) = key_of(event).and_then(|key| claims.get_mut(&key)) else { continue };
         if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event {
-            let is_operator = |id| matches!(operators.get(&id), Some(Standing::Accepted(_)));
+            let is_operator = |id| operators.is_accepted(id);
             let is_signed = |key: &_, signature: &_| owner_nonce::verify(key, signature, owner, used);
             if claim.holder.is_some() {
                 claim.ignored_for = if *owner == asked_about { claim.holder } else { claim.ignored_for };

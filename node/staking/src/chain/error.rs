@@ -366,7 +366,8 @@ pub enum ChainError {
     /// The client has dropped events that are needed.
     #[error(
         "the execution client has pruned the registry events of block {block}: start from a checkpoint with --node-url (your \
-         own node) or --checkpoint (files or URLs), or point --execution-url at a client that keeps all receipts"
+         own node) or --checkpoint (files or URLs), point --execution-url at a client that keeps all receipts, or add one \
+         to execution.history_urls in the configuration"
     )]
     Pruned {
         /// One of the pruned blocks.

@@ -5,10 +5,8 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
 use common::words::{listed, plural};
-use contracts_abi::{Cluster, ClusterRef, Generation, RegistryEvent, cluster_id, topic, topics_with_cluster};
-use crypto::rsa::OperatorPublicKey;
+use contracts_abi::{Cluster, ClusterRef, Generation, RegistryEvent, topic, topics_with_cluster};
 use execution::ContractLog;
-use keyshares::acceptance::{self, Malformed};
 pub use keyshares::split::RegisteredOperator;
 use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
@@ -17,6 +15,7 @@ use super::basis::CheckpointState;
 use super::claims::{self, Claim};
 use super::error::ChainError;
 use super::eth::event;
+use super::known_operators::KnownOperators;
 use super::registry::{Found, Proof, Registry};
 
 /// Time limit for checking blocks for omitted registrations before a split, when nothing is paid yet.
@@ -31,21 +30,36 @@ pub(super) fn operator_topics() -> Vec<B256> {
     ["OperatorAdded", "OperatorRemoved"].into_iter().filter_map(topic).collect()
 }
 
-/// The registry events of an owner and of operators, oldest first. Each read scans the whole chain, or all
-/// blocks since the checkpoint.
+/// The state that the registry events of an owner and of operators lead to. Each read scans the whole chain,
+/// or all blocks since the checkpoint.
 pub struct History {
     /// The owner.
     pub owner: Address,
     /// State from the checkpoint.
     pub(super) before: CheckpointState,
-    events: Vec<RegistryEvent>,
-    /// The block of each event.
-    blocks: Vec<u64>,
+    operators: KnownOperators,
+    clusters: BTreeMap<Vec<OperatorId>, OwnCluster>,
+    registrations: BTreeMap<PublicKeyBytes, Registration>,
+    removed: BTreeSet<PublicKeyBytes>,
+    next_nonce: u64,
+    fee_recipient: Address,
     claims: BTreeMap<PublicKeyBytes, Claim>,
     /// Number of blocks whose logs are unverified and may be incomplete.
     pub unchecked_blocks: u64,
     /// The last block that was read.
     pub(crate) last_block: u64,
+}
+
+/// One of the owner's clusters.
+#[derive(Default)]
+struct OwnCluster {
+    /// `None` if only a false checkpoint's registrations name the cluster.
+    tuple: Option<Cluster>,
+    validators: BTreeSet<PublicKeyBytes>,
+}
+
+fn to_ids(numbers: &[u64]) -> Vec<OperatorId> {
+    numbers.iter().copied().map(OperatorId).collect()
 }
 
 impl History {
@@ -70,7 +84,7 @@ impl History {
             found.logs.append(&mut registry.logs(&vec![operator_topics()], proof).await?.logs);
             found.logs.sort_by_key(ContractLog::place);
         }
-        Ok(Self::of(owner, CheckpointState::default(), &found, &[]))
+        Ok(Self::of(owner, CheckpointState::default(), found, BTreeMap::new()))
     }
 
     /// Reads the history, including all operators and any owner's use of `keys`.
@@ -85,28 +99,54 @@ impl History {
     ) -> Result<Self, ChainError> {
         registry.check_head().await?;
         let before = registry.read_checkpoint(owner, keys).await?;
-        let history =
-            Self::of(owner, before, &Box::pin(registry.logs_about(owner, keys, proof)).await?, keys);
+        let found = Box::pin(registry.logs_about(owner, keys, proof)).await?;
+        let claims = claims::replay(&before, &found.logs, owner, keys, &registry.out);
+        let history = Self::of(owner, before, found, claims);
         if history.before.block.is_some() {
             Box::pin(registry.verify_checkpoint(&history, keys)).await?;
         }
         Ok(history)
     }
 
-    fn of(owner: Address, before: CheckpointState, found: &Found, keys: &[PublicKeyBytes]) -> Self {
-        let decoded = |log: &ContractLog| Some((log.block.number, event(log)?));
-        let (blocks, events) = found.logs.iter().filter_map(decoded).unzip();
-        let claims =
-            if keys.is_empty() { BTreeMap::new() } else { claims::replay(&before, &found.logs, owner, keys) };
-        Self {
+    fn of(
+        owner: Address,
+        mut before: CheckpointState,
+        found: Found,
+        claims: BTreeMap<PublicKeyBytes, Claim>,
+    ) -> Self {
+        let mut history = Self {
             owner,
-            before,
-            events,
-            blocks,
+            before: CheckpointState::default(),
+            operators: KnownOperators::of_checkpoint(&before),
+            clusters: BTreeMap::new(),
+            registrations: BTreeMap::new(),
+            removed: BTreeSet::new(),
+            next_nonce: before.next_nonce(owner),
+            fee_recipient: before.fee_recipient.unwrap_or(owner),
             claims,
             unchecked_blocks: found.unchecked,
             last_block: found.last_block,
+        };
+        for row in &before.clusters {
+            history.clusters.entry(to_ids(&row.operators)).or_default().tuple = Some(row.tuple);
         }
+        for row in before.registrations.iter_mut().filter(|row| row.owner == owner) {
+            if row.standing == checkpoint::Standing::Removed {
+                history.removed.insert(row.key);
+            } else {
+                let operators = to_ids(&row.operators);
+                let shares = std::mem::take(&mut row.shares);
+                history.add(
+                    row.key,
+                    Registration { block: row.block, nonce: row.nonce.into(), operators, shares },
+                );
+            }
+        }
+        history.before = before;
+        for log in found.logs {
+            history.extend(log.block.number, event(&log));
+        }
+        history
     }
 
     /// Reads the history for the costs of one or all clusters. A validator with a missing log would count as
@@ -139,25 +179,52 @@ impl History {
         cluster: Option<&[OperatorId]>,
     ) -> Result<Self, ChainError> {
         let history = Box::pin(Self::read(registry, owner, operators, Proof::None)).await?;
+        history.with_all_validators(registry, operators, cluster).await
+    }
+
+    /// Returns this history if the contract confirms the validators of one or all clusters, and otherwise
+    /// reads a verified one.
+    pub(crate) async fn with_all_validators(
+        self,
+        registry: &Registry,
+        operators: &[OperatorId],
+        cluster: Option<&[OperatorId]>,
+    ) -> Result<Self, ChainError> {
         // The logs since a checkpoint are verified.
         if registry.basis.is_some() {
-            return Ok(history);
+            return Ok(self);
         }
-        for ids in cluster.map_or_else(|| history.clusters(), |ids| vec![ids.to_vec()]) {
-            let keys = history.validators_of(&ids);
-            // Missing both a removal and a registration leaves the count unchanged.
-            if u32::try_from(keys.len()) != Ok(history.cluster(&ids).cluster.validator_count)
-                || (registry.weighs_by_key() && registry.has_validators(owner, &keys).await?.contains(&false))
-            {
-                registry.out.warn(format_args!(
-                    "the execution client's logs do not match the validators of cluster {}: verifying them against the \
-                     blocks. A checkpoint (--node-url, --checkpoint) makes that quick",
-                    listed(&ids)
-                ));
-                return Box::pin(Self::read(registry, owner, operators, Proof::Whole)).await;
+        let clusters = cluster.map_or_else(|| self.clusters(), |ids| vec![ids.to_vec()]);
+        let Some(ids) = self.first_mismatch(registry, &clusters).await? else { return Ok(self) };
+        registry.out.warn(format_args!(
+            "the execution client's logs do not match the validators of cluster {}: verifying them against the \
+             blocks. A checkpoint (--node-url, --checkpoint) makes that quick",
+            listed(&ids)
+        ));
+        Box::pin(Self::read(registry, self.owner, operators, Proof::Whole)).await
+    }
+
+    /// One of these clusters that has other validators in the contract.
+    async fn first_mismatch(
+        &self,
+        registry: &Registry,
+        clusters: &[Vec<OperatorId>],
+    ) -> Result<Option<Vec<OperatorId>>, ChainError> {
+        let mut keys = Vec::new();
+        for ids in clusters {
+            let own = self.validators_of(ids);
+            if u32::try_from(own.len()) != Ok(self.cluster(ids).cluster.validator_count) {
+                return Ok(Some(ids.clone()));
             }
+            keys.extend(own);
         }
-        Ok(history)
+        if !registry.weighs_by_key() {
+            return Ok(None);
+        }
+        // Missing both a removal and a registration leaves the count unchanged.
+        let known = registry.has_validators(self.owner, &keys).await?;
+        let gone = keys.iter().zip(known).find(|(_, is_known)| !is_known);
+        Ok(gone.and_then(|(key, _)| Some(self.registrations.get(key)?.operators.clone())))
     }
 
     /// Reads the history for new shares' nonces; warns if some blocks stay unchecked.
@@ -182,44 +249,61 @@ impl History {
         Ok(history)
     }
 
-    /// Appends the events of a newly mined transaction.
-    pub(super) fn extend(&mut self, block: u64, events: Vec<RegistryEvent>) {
-        self.events.extend(events);
-        self.blocks.resize(self.events.len(), block);
+    /// Applies the next events, which are in `block`.
+    pub(super) fn extend(&mut self, block: u64, events: impl IntoIterator<Item = RegistryEvent>) {
+        for event in events {
+            self.apply(block, event);
+        }
     }
 
-    /// The owner's registrations in the checkpoint.
-    fn checkpoint_rows(&self) -> impl Iterator<Item = &checkpoint::Registration> {
-        self.before.registrations.iter().filter(|row| row.owner == self.owner)
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the others change at most an operator or a tuple")]
+    fn apply(&mut self, block: u64, event: RegistryEvent) {
+        self.operators.apply(&event);
+        if let Some((_, ids, tuple)) = event.cluster().filter(|(owner, ..)| *owner == self.owner) {
+            self.clusters.entry(to_ids(ids)).or_default().tuple = Some(tuple);
+        }
+        match event {
+            RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. }
+                if owner == self.owner =>
+            {
+                let nonce = self.next_nonce;
+                self.next_nonce = nonce::later(nonce, 1);
+                if let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice()) {
+                    self.add(key, Registration { block, nonce, operators: to_ids(&operator_ids), shares });
+                }
+            }
+            RegistryEvent::ValidatorRemoved { owner, public_key, .. } if owner == self.owner => {
+                if let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice()) {
+                    self.forget(&key);
+                    self.removed.insert(key);
+                }
+            }
+            RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } if owner == self.owner => {
+                self.fee_recipient = recipient;
+            }
+            _ => {}
+        }
+    }
+
+    fn add(&mut self, key: PublicKeyBytes, registration: Registration) {
+        // The log of its removal may be missing.
+        self.forget(&key);
+        self.clusters.entry(registration.operators.clone()).or_default().validators.insert(key);
+        self.registrations.insert(key, registration);
+    }
+
+    fn forget(&mut self, key: &PublicKeyBytes) {
+        if let Some(registration) = self.registrations.remove(key)
+            && let Some(cluster) = self.clusters.get_mut(&registration.operators)
+        {
+            cluster.validators.remove(key);
+        }
     }
 
     /// The owner's validators that are registered now.
     #[must_use]
-    pub fn registrations(&self) -> BTreeMap<PublicKeyBytes, Registration<'_>> {
-        let (mut found, mut nonce) = (BTreeMap::new(), self.before.next_nonce(self.owner));
-        for row in self.checkpoint_rows().filter(|row| row.standing != checkpoint::Standing::Removed) {
-            let (block, shares) = (row.block, row.shares.as_slice());
-            let operators = row.operators.iter().copied().map(OperatorId).collect();
-            found.insert(
-                row.key.0.as_slice(),
-                Registration { block, nonce: row.nonce.into(), operators, shares },
-            );
-        }
-        for (event, &block) in self.events.iter().zip(&self.blocks) {
-            if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event
-                && *owner == self.owner
-            {
-                let operators = operator_ids.iter().copied().map(OperatorId).collect();
-                found.insert(public_key.as_slice(), Registration { block, nonce, operators, shares });
-                nonce = nonce::later(nonce, 1);
-            } else if let Some(key) = self.removed_key(event) {
-                found.remove(key);
-            }
-        }
-        found
-            .into_iter()
-            .filter_map(|(key, registration)| Some((key.try_into().ok()?, registration)))
-            .collect()
+    pub const fn registrations(&self) -> &BTreeMap<PublicKeyBytes, Registration> {
+        &self.registrations
     }
 
     /// Returns the claim on one of the queried keys.
@@ -230,69 +314,45 @@ impl History {
     /// The current validators of one of the owner's clusters.
     #[must_use]
     pub fn validators_of(&self, ids: &[OperatorId]) -> Vec<PublicKeyBytes> {
-        let all = self.registrations().into_iter();
-        all.filter(|(_, registration)| registration.operators == ids).map(|(key, _)| key).collect()
+        self.clusters.get(ids).map(|cluster| cluster.validators.iter().copied().collect()).unwrap_or_default()
     }
 
     /// The operators of each cluster that the owner has ever had.
     #[must_use]
     pub fn clusters(&self) -> Vec<Vec<OperatorId>> {
-        let own =
-            self.events.iter().filter_map(RegistryEvent::cluster).filter(|(owner, ..)| *owner == self.owner);
-        let all: BTreeSet<_> = own
-            .map(|(_, ids, _)| ids)
-            .chain(self.before.clusters.iter().map(|row| row.operators.as_slice()))
-            .collect();
-        all.into_iter().map(|ids| ids.iter().copied().map(OperatorId).collect()).collect()
+        self.clusters
+            .iter()
+            .filter(|(_, cluster)| cluster.tuple.is_some())
+            .map(|(ids, _)| ids.clone())
+            .collect()
     }
 
     /// The owner's current fee recipient.
     #[must_use]
-    pub fn fee_recipient(&self) -> Address {
-        let named = |event: &RegistryEvent| {
-            let RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } = event else { return None };
-            (*owner == self.owner).then_some(*recipient)
-        };
-        self.events.iter().rev().find_map(named).or(self.before.fee_recipient).unwrap_or(self.owner)
+    pub const fn fee_recipient(&self) -> Address {
+        self.fee_recipient
     }
 
     /// The keys that the owner has removed at some time.
     #[must_use]
-    pub fn removed(&self) -> BTreeSet<&[u8]> {
-        let before = self.checkpoint_rows().filter(|row| row.standing == checkpoint::Standing::Removed);
-        self.events
-            .iter()
-            .filter_map(|event| self.removed_key(event))
-            .chain(before.map(|row| row.key.0.as_slice()))
-            .collect()
-    }
-
-    fn removed_key<'e>(&self, event: &'e RegistryEvent) -> Option<&'e [u8]> {
-        let RegistryEvent::ValidatorRemoved { owner, public_key, .. } = event else { return None };
-        (*owner == self.owner).then_some(public_key)
+    pub const fn removed(&self) -> &BTreeSet<PublicKeyBytes> {
+        &self.removed
     }
 
     /// The nonce that the owner's next registration must be signed for: the number of `ValidatorAdded` events
     /// so far, over all clusters, valid or not.
     #[must_use]
-    pub fn next_nonce(&self) -> u64 {
-        let is_registration = |event: &&RegistryEvent| matches!(event, RegistryEvent::ValidatorAdded { owner, .. } if *owner == self.owner);
-        nonce::later(
-            self.before.next_nonce(self.owner),
-            u64::try_from(self.events.iter().filter(is_registration).count()).unwrap_or(u64::MAX),
-        )
+    pub const fn next_nonce(&self) -> u64 {
+        self.next_nonce
     }
 
     /// The latest state of one of the owner's clusters; new if unknown.
     #[must_use]
-    pub fn cluster(&self, operator_ids: &[OperatorId]) -> ClusterRef {
-        let operator_ids: Vec<u64> = operator_ids.iter().map(|id| id.get()).collect();
-        let wanted = cluster_id(self.owner, &operator_ids);
-        let mut newest_first = self.events.iter().rev().filter_map(RegistryEvent::cluster);
-        let latest = newest_first.find(|(owner, ids, _)| cluster_id(*owner, ids) == wanted);
-        let before = self.before.clusters.iter().find(|row| row.operators == operator_ids);
-        let cluster = latest.map(|(_, _, cluster)| cluster).or(before.map(|row| row.tuple));
-        ClusterRef { operator_ids, cluster: cluster.unwrap_or(Cluster::NEW) }
+    pub fn cluster(&self, ids: &[OperatorId]) -> ClusterRef {
+        ClusterRef {
+            operator_ids: ids.iter().map(|id| id.get()).collect(),
+            cluster: self.clusters.get(ids).and_then(|cluster| cluster.tuple).unwrap_or(Cluster::NEW),
+        }
     }
 
     /// The operators with these ids, in the order asked for. The history must have been read with operators.
@@ -308,7 +368,7 @@ impl History {
     ) -> Result<Vec<RegisteredOperator>, ChainError> {
         let operators = self.unverified_operators(ids)?;
         for operator in &operators {
-            if self.before.operators.iter().any(|row| row.id == operator.id.get()) {
+            if self.before.has_operator(operator.id) {
                 Box::pin(registry.verify_operator(operator)).await?;
             }
         }
@@ -316,19 +376,16 @@ impl History {
     }
 
     fn unverified_operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
-        let mut known = checkpoint_operators(&self.before);
-        self.events.iter().for_each(|event| apply_operator_event(&mut known, event));
-        if let Some(&id) = ids.iter().find(|id| self.before.block.is_some() && !known.contains_key(&id.get()))
-        {
+        if let Some(&id) = ids.iter().find(|id| self.before.block.is_some() && !self.operators.has(**id)) {
             return Err(ChainError::UnlistedOperator { id });
         }
-        ids.iter().map(|id| registered_operator(&known, *id)).collect()
+        ids.iter().map(|id| self.operators.usable(*id)).collect()
     }
 }
 
 /// A validator as it was registered.
 #[derive(Debug, Clone)]
-pub struct Registration<'a> {
+pub struct Registration {
     /// The block of the registration.
     pub block: u64,
     /// The owner's nonce that nodes check its signature with.
@@ -336,60 +393,13 @@ pub struct Registration<'a> {
     /// The committee.
     pub operators: Vec<OperatorId>,
     /// Signature, share keys and encrypted shares.
-    pub shares: &'a [u8],
+    pub shares: Vec<u8>,
 }
 
-impl Registration<'_> {
+impl Registration {
     /// Whether it matches this entry of a keyshares file.
     #[must_use]
     pub fn is_of(&self, item: &Item) -> bool {
-        self.operators == item.payload.operator_ids && self.shares == &item.payload.shares_data[..]
+        self.operators == item.payload.operator_ids && self.shares == item.payload.shares_data[..]
     }
-}
-
-/// An operator's validity.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing<'e> {
-    /// Holds its key, as text.
-    Accepted(&'e [u8]),
-    Ignored(Malformed),
-    Removed,
-}
-
-pub(super) fn checkpoint_operators(before: &CheckpointState) -> BTreeMap<u64, Standing<'_>> {
-    // An accepted registration's operators all existed then, so an operator that is not listed was removed
-    // since.
-    let accepted = before.registrations.iter().filter(|row| row.standing != checkpoint::Standing::Ignored);
-    let mut known: BTreeMap<_, _> =
-        accepted.flat_map(|row| &row.operators).map(|id| (*id, Standing::Removed)).collect();
-    known.extend(before.operators.iter().map(|row| (row.id, Standing::Accepted(&row.public_text))));
-    known
-}
-
-pub(super) fn apply_operator_event<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {
-    if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event {
-        let is_id_taken = matches!(known.get(operator_id), Some(Standing::Accepted(_)));
-        let accepted = Standing::Accepted(public_key);
-        match acceptance::operator(is_id_taken, known.values().any(|other| *other == accepted)) {
-            Ok(()) => _ = known.insert(*operator_id, accepted),
-            Err(why) => _ = known.entry(*operator_id).or_insert(Standing::Ignored(why)),
-        }
-    } else if let RegistryEvent::OperatorRemoved { operator_id } = event {
-        known.insert(*operator_id, Standing::Removed);
-    }
-}
-
-fn registered_operator(
-    known: &BTreeMap<u64, Standing<'_>>,
-    id: OperatorId,
-) -> Result<RegisteredOperator, ChainError> {
-    let text = match *known.get(&id.get()).ok_or(ChainError::UnknownOperator { id })? {
-        Standing::Accepted(text) => text,
-        Standing::Ignored(why) => return Err(ChainError::IgnoredOperator { id, why }),
-        Standing::Removed => return Err(ChainError::RemovedOperator { id }),
-    };
-    let text = std::str::from_utf8(text).map_err(|_| ChainError::OperatorKey { id })?.to_owned();
-    let key =
-        OperatorPublicKey::from_registered(text.as_bytes()).map_err(|_| ChainError::OperatorKey { id })?;
-    Ok(RegisteredOperator { id, key, text })
 }

@@ -16,6 +16,8 @@ const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
 const NAMES_AT_ONCE: usize = 64;
 /// A node's request times out after some seconds while it keeps reading a long deposit queue.
 const STAKES_ATTEMPTS: u32 = 10;
+const NOT_FOLLOWED: &str = "no duties in the committees that the node follows: ask an observer that was started with \
+                            `capstan run --observe-operator ID`";
 
 /// The result of a check, ordered from best (`Yes`) to worst (`No`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -90,7 +92,7 @@ impl Activity {
                     by_count(duties, "its only duty", &format!("all of {duties} duties"))
                 ),
             ),
-            None => return Activity::unknown("no duties in the committees that the node follows"),
+            None => return Activity::unknown(NOT_FOLLOWED),
         };
         Activity {
             heard,

@@ -1,17 +1,19 @@
 //! Reads operators' fees, whitelists and limits from contract views.
 
 use std::collections::BTreeSet;
+use std::time::Instant;
 
 use alloy_primitives::{Address, U256};
 use contracts_abi::view::accounting::{self, DeclaredFee};
 use contracts_abi::{Generation, topic, view, whitelist};
-use futures::{StreamExt, TryStreamExt, stream};
+use execution::ContractLog;
+use futures::{StreamExt, stream};
 use types::OperatorId;
 
 use super::amount::Money;
 use super::error::ChainError;
 use super::funds::Asset;
-use super::registry::{Registry, VIEWS_AT_ONCE};
+use super::registry::{PROGRESS_AFTER, Registry, VIEWS_AT_ONCE};
 
 /// Far more than any network has.
 const MAX_OPERATORS: u64 = 1_000_000;
@@ -73,10 +75,8 @@ impl Registry {
     /// # Errors
     /// As [`Self::operator_terms`].
     pub async fn terms_of(&self, ids: &[OperatorId]) -> Result<Vec<OperatorTerms>, ChainError> {
-        stream::iter(ids.iter().map(|id| self.operator_terms(*id)).collect::<Vec<_>>())
-            .buffered(VIEWS_AT_ONCE)
-            .try_collect()
-            .await
+        let views: Vec<_> = ids.iter().map(|id| self.operator_terms(*id)).collect();
+        self.ask_all("reading the operators", views).await
     }
 
     /// All operators that are not removed. Ids are consecutive, so no logs are needed.
@@ -88,7 +88,13 @@ impl Registry {
             .map(|id| self.operator_terms(OperatorId(id)))
             .buffered(VIEWS_AT_ONCE);
         let mut found = Vec::new();
+        let mut told = Instant::now();
         while let Some(answer) = answers.next().await {
+            // Their number is not known before the end.
+            if told.elapsed() > PROGRESS_AFTER {
+                self.out.note(format_args!("reading the operators: {} so far", found.len()));
+                told = Instant::now();
+            }
             match answer {
                 Err(ChainError::UnknownOperator { .. }) => return Ok(found),
                 Ok(terms) if terms.is_removed => {}
@@ -134,8 +140,8 @@ impl Registry {
         operators: Vec<OperatorTerms>,
         account: Address,
     ) -> Result<Vec<OperatorTerms>, ChainError> {
-        let answers = stream::iter(&operators).map(|one| self.admits(one, account)).buffered(VIEWS_AT_ONCE);
-        let answers: Vec<_> = answers.try_collect().await?;
+        let views: Vec<_> = operators.iter().map(|one| self.admits(one, account)).collect();
+        let answers = self.ask_all("reading the whitelists", views).await?;
         Ok(operators.into_iter().zip(answers).filter_map(|(one, admits)| admits.then_some(one)).collect())
     }
 
@@ -147,15 +153,18 @@ impl Registry {
         let (added, removed) =
             (topic("OperatorMultipleWhitelistUpdated"), topic("OperatorMultipleWhitelistRemoved"));
         let mut listed = BTreeSet::new();
-        for log in
-            self.unpruned_logs(vec![added.into_iter().chain(removed).collect()], "whitelist changes").await?
-        {
-            match whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get())) {
-                Some((_, accounts)) if log.topics.first() == added.as_ref() => listed.extend(accounts),
-                Some((_, accounts)) => listed.retain(|account| !accounts.contains(account)),
-                None => {}
+        let apply = |log: ContractLog| {
+            let change = whitelist::read_change(&log.data).ok().filter(|(ids, _)| ids.contains(&id.get()));
+            for account in change.into_iter().flat_map(|(_, accounts)| accounts) {
+                if log.topics.first() == added.as_ref() {
+                    listed.insert(account);
+                } else {
+                    listed.remove(&account);
+                }
             }
-        }
+        };
+        let topics = vec![added.into_iter().chain(removed).collect()];
+        self.each_unpruned_log(topics, "whitelist changes", apply).await?;
         Ok(listed.into_iter().collect())
     }
 
@@ -185,7 +194,7 @@ impl Registry {
     ) -> Result<Vec<Option<DeclaredFee>>, ChainError> {
         let now = self.rpc.head_time().await?;
         let views: Vec<_> = operators.iter().map(|one| self.declared_fee(one.id)).collect();
-        let declared: Vec<_> = stream::iter(views).buffered(VIEWS_AT_ONCE).try_collect().await?;
+        let declared = self.ask_all("reading the declared fees", views).await?;
         let increase = |(declared, one): (Option<DeclaredFee>, &OperatorTerms)| {
             declared.filter(|declared| !one.is_removed && declared.fee > one.fee && declared.until >= now)
         };

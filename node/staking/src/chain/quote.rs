@@ -123,8 +123,8 @@ impl Registry {
         added: &BTreeMap<OperatorId, u32>,
     ) -> Result<Vec<String>, ChainError> {
         let (limit, mut found) = (self.validator_limit().await?, Vec::new());
-        for (&id, &added) in added {
-            let terms = self.operator_terms(id).await?;
+        let all = self.terms_of(&added.keys().copied().collect::<Vec<_>>()).await?;
+        for ((&id, &added), terms) in added.iter().zip(all) {
             let room = limit.saturating_sub(terms.validators);
             if terms.is_removed {
                 found.push(format!("OperatorDoesNotExist: operator {id} was removed"));

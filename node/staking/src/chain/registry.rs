@@ -9,9 +9,10 @@ use common::Reporter;
 use common::words::plural;
 use contracts_abi::{Fault, Generation, view};
 use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Query};
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{StreamExt, stream};
 use tokio::sync::{Mutex, OnceCell};
 use types::{NetworkRules, PublicKeyBytes};
+use url::Url;
 
 use super::basis::CheckpointSource;
 use super::claims::CachedLogs;
@@ -23,7 +24,7 @@ use super::weight::Sources;
 /// Maximum number of concurrent view calls.
 pub(super) const VIEWS_AT_ONCE: usize = 8;
 /// Progress is shown for work that takes longer.
-const PROGRESS_AFTER: Duration = Duration::from_secs(3);
+pub(super) const PROGRESS_AFTER: Duration = Duration::from_secs(3);
 
 /// How far logs are verified against their blocks: an execution client may leave some out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,6 +81,8 @@ pub struct Registry {
     /// Cached logs that an identical read extends: a move rereads them while its validators are offline.
     pub(super) latest: Mutex<Option<CachedLogs>>,
     pub(super) basis: Option<CheckpointSource>,
+    /// Clients for the blocks that this one has pruned.
+    pub(super) history_urls: Vec<Url>,
     /// First block whose logs the client has not pruned.
     pub(super) oldest: OnceCell<u64>,
 }
@@ -92,6 +95,16 @@ impl Output {
         match &self.0 {
             Some(reporter) => reporter.note(format_args!("warning: {text}")),
             None => tracing::warn!("{text}"),
+        }
+    }
+
+    /// Shows the progress of `total` steps, if they are slow. Call the result once for each.
+    pub(crate) fn steps(&self, what: &'static str, total: usize) -> impl FnMut() + Send + '_ {
+        let mut show = delayed_progress(&**self, what, u64::try_from(total).unwrap_or(u64::MAX));
+        let mut done = 0;
+        move || {
+            done += 1;
+            show(done);
         }
     }
 }
@@ -145,6 +158,7 @@ impl Registry {
             sources: Sources::default(),
             latest: Mutex::default(),
             basis: None,
+            history_urls: Vec::new(),
             oldest: OnceCell::new(),
         })
     }
@@ -168,7 +182,23 @@ impl Registry {
             .iter()
             .map(|key| self.view(view::validator_call(owner, &key.0), view::read_validator))
             .collect();
-        stream::iter(views).buffered(VIEWS_AT_ONCE).try_collect().await
+        self.ask_all("looking up the validators", views).await
+    }
+
+    /// Makes these requests, several at a time, and returns the answers in order.
+    pub(crate) async fn ask_all<T>(
+        &self,
+        what: &'static str,
+        views: Vec<impl Future<Output = Result<T, ChainError>>>,
+    ) -> Result<Vec<T>, ChainError> {
+        let mut step = self.out.steps(what, views.len());
+        let mut answers = Vec::with_capacity(views.len());
+        let mut asked = stream::iter(views).buffered(VIEWS_AT_ONCE);
+        while let Some(answer) = asked.next().await {
+            answers.push(answer?);
+            step();
+        }
+        Ok(answers)
     }
 
     /// The number of the latest block.
@@ -211,18 +241,17 @@ impl Registry {
         self.view(calldata, view::accounting::read_number).await
     }
 
-    async fn oldest_block(&self) -> Result<u64, ChainError> {
-        self.oldest.get_or_try_init(|| self.rpc.oldest_block(self.rules.deploy_block)).await.copied()
-    }
-
-    /// Returns the unpruned logs with these topics, unverified, for events (`what`) that checkpoints omit.
-    /// Warns if some are pruned.
-    pub(crate) async fn unpruned_logs(
+    /// Gives `take` the unpruned logs with these topics, unverified, for events (`what`) that checkpoints
+    /// omit. Warns if some are pruned.
+    pub(crate) async fn each_unpruned_log(
         &self,
         topics: Topics,
         what: &str,
-    ) -> Result<Vec<ContractLog>, ChainError> {
-        let (first, latest) = (self.oldest_block().await?, self.rpc.block_number().await?);
+        mut take: impl FnMut(ContractLog),
+    ) -> Result<(), ChainError> {
+        let coverage = self.coverage(self.rules.deploy_block).await?;
+        let first = coverage.first;
+        let latest = self.rpc.block_number().await?;
         if first > self.rules.deploy_block {
             self.out.warn(format_args!(
                 "{what} from before block {first} are missing: the execution client has pruned them"
@@ -230,13 +259,17 @@ impl Registry {
         }
         let mut read =
             delayed_progress(&*self.out, "reading the registry's events", latest.saturating_sub(first));
-        let mut logs = Vec::new();
-        let take = |done, listed| {
-            logs.extend(listed);
+        let take_all = |done, listed: Vec<ContractLog>| {
+            listed.into_iter().for_each(&mut take);
             read(done);
         };
-        self.rpc.each_log(&Query { contract: self.address, topics }, first..=latest, take).await?;
-        Ok(logs)
+        self.each_log(&coverage, &Query { contract: self.address, topics }, latest, take_all).await
+    }
+
+    /// The reader that verifies logs against the blocks.
+    fn verifying_reader(&self, rules: Arc<NetworkRules>) -> Result<ContractLogs, LogsError> {
+        let reader = ContractLogs::new(std::slice::from_ref(self.rpc.url.expose()), rules, REQUEST_TIMEOUT)?;
+        Ok(reader.with_history(&self.history_urls))
     }
 
     /// Returns verified logs with these topics from block `first` on, ignoring any checkpoint.
@@ -247,8 +280,7 @@ impl Registry {
     ) -> Result<Vec<ContractLog>, ChainError> {
         let mut rules = NetworkRules::clone(&self.rules);
         rules.deploy_block = first;
-        let mut complete =
-            ContractLogs::new(std::slice::from_ref(self.rpc.url.expose()), Arc::new(rules), REQUEST_TIMEOUT)?;
+        let mut complete = self.verifying_reader(Arc::new(rules))?;
         let reading = complete.read_within(Duration::MAX, topics, Some, CompleteLogs::default(), drop);
         Ok(Box::pin(reading).await?.logs)
     }
@@ -272,21 +304,22 @@ impl Registry {
             // Always verify the few later blocks.
             (first, proof) = (block.number.saturating_add(1), Proof::Whole);
             earlier.end = earlier.end.or(checkpoint);
-        } else if proof != Proof::Whole && self.oldest_block().await? > first {
-            // A pruned client may just return no events.
+        }
+        let coverage = if proof == Proof::Whole { None } else { Some(self.coverage(first).await?) };
+        // A pruned client may just return no events.
+        if coverage.as_ref().is_some_and(|coverage| coverage.first > first) {
             return Err(ChainError::Pruned { block: first });
         }
         let latest = self.rpc.block_number().await?;
         let total = latest.saturating_sub(first);
         let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| (log.place(), log));
-        if proof != Proof::Whole {
+        if let Some(coverage) = &coverage {
             let mut read = delayed_progress(out, "reading the registry's events", total);
             let take = |done, listed: Vec<_>| {
                 logs.extend(listed.into_iter().filter_map(&keep).map(placed));
                 read(done);
             };
-            self.rpc
-                .each_log(&Query { contract: self.address, topics: topics.clone() }, first..=latest, take)
+            self.each_log(coverage, &Query { contract: self.address, topics: topics.clone() }, latest, take)
                 .await?;
         }
         let mut verified = None;
@@ -297,11 +330,7 @@ impl Registry {
                 total,
             );
             let progress = |read: execution::Progress| checked(read.block.saturating_sub(first));
-            let mut complete = ContractLogs::new(
-                std::slice::from_ref(self.rpc.url.expose()),
-                Arc::clone(&self.rules),
-                REQUEST_TIMEOUT,
-            )?;
+            let mut complete = self.verifying_reader(Arc::clone(&self.rules))?;
             let found =
                 Box::pin(complete.read_within(proof.time_limit(), topics, &keep, earlier, progress)).await;
             let mut found = found.map_err(|error| match (error, checkpoint) {
@@ -334,7 +363,7 @@ impl Registry {
 }
 
 /// Shows progress only if the work is slow.
-fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl FnMut(u64) {
+fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl FnMut(u64) + Send {
     let (began, mut shown) = (Instant::now(), None);
     move |done| {
         if began.elapsed() > PROGRESS_AFTER {

@@ -5,11 +5,10 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::{Address, B256, U256, address};
-use futures::{StreamExt, TryStreamExt, stream};
 
 use super::beacon::Beacon;
 use super::error::ChainError;
-use super::registry::{Registry, VIEWS_AT_ONCE};
+use super::registry::Registry;
 
 /// Storage slots in both contracts: the queue's head index, its tail index, and the start of its entries.
 const HEAD_SLOT: u64 = 2;
@@ -71,7 +70,7 @@ impl Registry {
             });
         }
         let reads: Vec<_> = (head..tail).map(|place| self.queued_at(queue, place, senders)).collect();
-        let found: Vec<_> = stream::iter(reads).buffered(VIEWS_AT_ONCE).try_collect().await?;
+        let found = self.ask_all("reading the queued requests", reads).await?;
         Ok(found.into_iter().flatten().collect())
     }
 

@@ -131,8 +131,11 @@ impl Registry {
         self.sources.beacon.as_ref()
     }
 
-    /// Its beacon node, or why there is none.
-    pub(crate) fn usable_beacon(&self) -> Result<&Beacon> {
+    /// Its beacon node.
+    ///
+    /// # Errors
+    /// Why there is none.
+    pub fn usable_beacon(&self) -> Result<&Beacon> {
         self.beacon().ok_or_else(|| self.sources.failure.clone().map_or(Error::NoBeacon, Error::Beacon))
     }
 
@@ -254,8 +257,18 @@ impl Registry {
     /// # Errors
     /// The contract cannot be asked.
     pub async fn outlook(&self, history: &History, ids: &[OperatorId]) -> Result<Outlook> {
+        let now = self.funds(history.owner, &history.cluster(ids)).await?;
+        self.outlook_from(history, ids, now).await
+    }
+
+    /// As [`Self::outlook`], for a cluster that has these funds now.
+    pub(crate) async fn outlook_from(
+        &self,
+        history: &History,
+        ids: &[OperatorId],
+        now: Funds,
+    ) -> Result<Outlook> {
         let cluster = history.cluster(ids);
-        let now = self.funds(history.owner, &cluster).await?;
         if now.asset != Asset::Eth {
             return Ok(Outlook::new(now, None));
         }

@@ -82,8 +82,16 @@ impl Deposits {
     }
 
     /// Adds findings to each validator, and a failing entry for each deposit whose key is not among them.
-    pub fn check(mut self, args: &Check, views: &StakeViews, validators: &mut Vec<Candidate>) {
+    pub fn check(
+        mut self,
+        registry: &Registry,
+        args: &Check,
+        views: &StakeViews,
+        validators: &mut Vec<Candidate>,
+    ) {
+        let mut step = registry.out.steps("verifying the deposits", validators.len());
         for one in validators.iter_mut() {
+            step();
             let (entries, doubt) =
                 (self.by_key.remove(&one.public_key).unwrap_or_default(), views.doubt(&one.operators));
             let verdict = match (
@@ -129,7 +137,7 @@ impl Deposits {
         };
         entry.verify(self.fork)?;
         check_credentials(entry.credentials, self.withdrawal, args)?;
-        let mut seen: Vec<_> = views.of(&one.public_key).cloned().collect();
+        let mut seen: Vec<_> = views.of(one).cloned().collect();
         if one.index.is_some() && seen.iter().all(|stake| stake.validator.is_none()) {
             return Err(ON_CHAIN.to_owned());
         }
@@ -206,7 +214,7 @@ pub fn check_withdrawal(args: &Check, views: &StakeViews, validators: &mut [Cand
             Some(Ok(to)) => (Answer::Yes, to),
         };
         let doubt = views.doubt(&one.operators).map(|why| (Answer::Unknown, why));
-        let verdict = views.of(&one.public_key).map(judge).chain(doubt).max();
+        let verdict = views.of(one).map(judge).chain(doubt).max();
         let unseen = || (Answer::Unknown, "no source shows this validator: give --beacon-url".to_owned());
         one.record("withdrawal", verdict.unwrap_or_else(unseen));
     }

@@ -17,7 +17,7 @@ use crate::chain::{Asset, ChainError, Funds, Registry, Weight};
 
 /// A cluster whose funding is checked.
 pub struct Cluster {
-    owner: Address,
+    pub owner: Address,
     pub operators: Vec<OperatorId>,
     /// All its validators, since each one adds to the fees.
     pub keys: Vec<PublicKeyBytes>,
@@ -34,7 +34,9 @@ pub async fn clusters(
     let (registrations, mut found) = (history.registrations(), Vec::new());
     let committees: BTreeSet<_> =
         keys.iter().filter_map(|key| registrations.get(key)).map(|one| &one.operators).collect();
+    let mut step = registry.out.steps("reading the clusters' balances", committees.len());
     for ids in committees {
+        step();
         let tuple = history.cluster(ids);
         let funds = registry.funds(history.owner, &tuple).await?;
         found.push(Cluster {
@@ -55,15 +57,18 @@ pub async fn check(
     views: &StakeViews,
     deposits: Option<&Deposits>,
     days: u32,
-    validators: &mut [Candidate],
+    validators: Vec<&mut Candidate>,
 ) -> Result<(), ChainError> {
     let weigh = |mut stakes: Vec<Stake>| {
         deposits.into_iter().for_each(|deposits| deposits.add_to(&mut stakes));
         registry.weigh_stakes(&stakes)
     };
     let unseen = || weigh(cluster.keys.iter().copied().map(Stake::none).collect());
-    let weight =
-        views.of_all(&cluster.keys).map(weigh).max_by_key(|weight| weight.ether).unwrap_or_else(unseen);
+    let weight = views
+        .of_all(&cluster.operators, &cluster.keys)
+        .map(weigh)
+        .max_by_key(|weight| weight.ether)
+        .unwrap_or_else(unseen);
     let funds = registry.at_stake(&cluster.tuple, cluster.funds, weight.ether).await?;
     let named = |(answer, words): Verdict| {
         (answer, format!("cluster {} of {} {words}", listed(&cluster.operators), cluster.owner))
@@ -73,10 +78,7 @@ pub async fn check(
         funded.1 = format!("once the oracles report {} ETH, {}", weight.ether, funded.1);
     }
     let stake = named(judge_stake(weight, views.doubt(&cluster.operators)));
-    for one in validators
-        .iter_mut()
-        .filter(|one| one.owner == Some(cluster.owner) && one.operators == cluster.operators)
-    {
+    for one in validators {
         one.record("funded", funded.clone());
         if funds.asset == Asset::Eth {
             one.record("stake", stake.clone());

@@ -24,8 +24,12 @@ type KnownValidators = BTreeMap<PublicKeyBytes, Validator>;
 /// Adds the findings about each registered validator's operators.
 pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidate]) -> crate::Result<()> {
     let mut keys = BTreeMap::<_, Vec<_>>::new();
-    for one in validators.iter() {
-        one.operators.iter().for_each(|id| keys.entry(*id).or_default().push(one.public_key));
+    let mut places = BTreeMap::<_, Vec<_>>::new();
+    for (place, one) in validators.iter().enumerate() {
+        for id in &one.operators {
+            keys.entry(*id).or_default().push(one.public_key);
+            places.entry(*id).or_default().push(place);
+        }
     }
     let ids: Vec<_> = keys.keys().copied().collect();
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
@@ -33,11 +37,12 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
     let activities = try_activity(args.observer_api.as_ref(), registry, &ids).await;
     let has_observer_failed = args.observer_api.is_some() && activities.is_err();
     let activities = activities.unwrap_or_else(|error| vec![Activity::unknown(&error); ids.len()]);
-    for ((id, own), activity) in ids.into_iter().zip(own_nodes).zip(activities) {
+    for (((id, places), own), activity) in places.into_iter().zip(own_nodes).zip(activities) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
         let heard =
             named(judge_heard(activity, own.as_ref().ok().map(|(status, _)| status), has_observer_failed));
-        for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
+        for place in places {
+            let one = &mut validators[place];
             let (at_head, share) = match &own {
                 Ok((status, known)) => {
                     (judge_synced(status, known.get(&one.public_key), readable), judge_share(one, known))

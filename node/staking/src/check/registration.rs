@@ -22,14 +22,16 @@ use crate::register::ignored_message;
 pub async fn check(
     registry: &Registry,
     history: &History,
-    named: &[Selected],
+    named: &[&Selected],
     args: &Check,
 ) -> crate::Result<Vec<Candidate>> {
     let (owner, registrations, head) =
         (history.owner, history.registrations(), registry.block_number().await?);
     let (recipient, mut committees, mut candidates) =
         (judge_fee_recipient(history, args), BTreeMap::new(), Vec::new());
+    let mut step = registry.out.steps("verifying the shares", named.len());
     for Selected { key, item, .. } in named {
+        step();
         let (mut one, claim) = (Candidate::new(*key, Some(owner)), history.claim(key));
         if let Some(registration) = registrations.get(key) {
             let ids = &registration.operators;
@@ -95,7 +97,7 @@ fn judge_depth(block: u64, head: u64, follow_distance: u64) -> Verdict {
 fn verify_shares(
     key: PublicKeyBytes,
     owner: Address,
-    registration: &Registration<'_>,
+    registration: &Registration,
     operators: &Result<Vec<RegisteredOperator>, ChainError>,
     file: Option<&Item>,
 ) -> Result<(), String> {
@@ -108,7 +110,7 @@ fn verify_shares(
         return Err(format!("not encrypted to the registered key of operator {}", operator.id));
     }
     let item =
-        Committee { owner, operators }.item(key, registration.nonce, registration.shares.to_vec().into());
+        Committee { owner, operators }.item(key, registration.nonce, registration.shares.clone().into());
     match item.verify() {
         Err(VerifyError::Signature { .. }) => Err(
             "the shares were registered at the wrong nonce, so nodes ignore them: remove the validator and split its key again".to_owned(),

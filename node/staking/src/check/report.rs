@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use alloy_primitives::Address;
+use common::table::{WIDTH, wrap};
 use common::words::by_count;
 use serde::Serialize;
 use types::text::printable;
@@ -144,7 +145,9 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for Shared { finding: Finding { answer, check, because }, validators, examples } in &self.checks {
             let noun = by_count(*validators, "validator", "validators");
-            writeln!(f, "{:<8} {check:<15} {validators:>5} {noun:<10}  {because}", answer.name())?;
+            let columns = format!("{:<8} {check:<15} {validators:>5} {noun:<10}  ", answer.name());
+            let next_line = format!("\n{}", " ".repeat(columns.len()));
+            writeln!(f, "{columns}{}", wrap(because, WIDTH.saturating_sub(columns.len())).join(&next_line))?;
             if *answer == Answer::No && *validators < self.validators.len() {
                 examples.iter().try_for_each(|key| writeln!(f, "           {key}"))?;
                 if *validators > NAMED {

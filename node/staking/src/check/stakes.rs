@@ -3,7 +3,7 @@
 //! The user's own beacon node or observer decides alone. Otherwise a quorum of a cluster's operators must
 //! respond, and the worst answer counts: a liar can block a yes, but never cause one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use api_client::Stake;
 use futures::future::join_all;
@@ -36,35 +36,35 @@ impl StakeViews {
         clusters: &[Cluster],
         validators: &[Candidate],
     ) -> Self {
-        let keys = |of: Option<OperatorId>| {
-            let own = clusters.iter().filter(|cluster| of.is_none_or(|id| cluster.operators.contains(&id)));
-            let strays = validators.iter().filter(|one| of.is_none() && one.operators.is_empty());
-            own.flat_map(|cluster| cluster.keys.clone())
-                .chain(strays.map(|one| one.public_key))
-                .collect::<Vec<_>>()
+        let all_keys = || {
+            let strays = validators.iter().filter(|one| one.operators.is_empty()).map(|one| one.public_key);
+            clusters.iter().flat_map(|cluster| cluster.keys.clone()).chain(strays).collect::<Vec<_>>()
         };
         let view = |stakes: Vec<Stake>| stakes.into_iter().map(|stake| (stake.public_key, stake)).collect();
         let own = if let Some(beacon) = registry.beacon() {
             // The queue of a node that is behind lacks the latest deposits.
             match registry.await_same_head(beacon, "--waive").await {
-                Ok(()) => beacon.stakes(&keys(None)).await.map_err(|error| error.to_string()),
+                Ok(()) => beacon.stakes(&all_keys()).await.map_err(|error| error.to_string()),
                 Err(error) => Err(error.to_string()),
             }
         } else if let Some(url) = &args.observer_api {
-            let asked = async { Node::open(url, registry).await?.0.stakes(&keys(None)).await };
+            let asked = async { Node::open(url, registry).await?.0.stakes(&all_keys()).await };
             asked.await.map_err(|error| {
                 format!("give --beacon-url: the node at --api-url is too old or failed ({error})")
             })
         } else {
-            let ids: BTreeSet<_> = clusters.iter().flat_map(|cluster| cluster.operators.clone()).collect();
-            let ask = async |id| {
-                Some((
-                    Some(id),
-                    view(open(registry, args, id).await.ok()?.0.stakes(&keys(Some(id))).await.ok()?),
-                ))
+            let mut keys = BTreeMap::<_, Vec<_>>::new();
+            for cluster in clusters {
+                cluster
+                    .operators
+                    .iter()
+                    .for_each(|id| keys.entry(*id).or_default().extend(cluster.keys.iter().copied()));
+            }
+            let ask = async |(id, keys): (OperatorId, Vec<PublicKeyBytes>)| {
+                Some((Some(id), view(open(registry, args, id).await.ok()?.0.stakes(&keys).await.ok()?)))
             };
             return Self {
-                answers: join_all(ids.into_iter().map(ask)).await.into_iter().flatten().collect(),
+                answers: join_all(keys.into_iter().map(ask)).await.into_iter().flatten().collect(),
                 failure: None,
             };
         };
@@ -74,14 +74,24 @@ impl StakeViews {
         }
     }
 
-    /// Each source's stake data.
-    pub fn of(&self, key: &PublicKeyBytes) -> impl Iterator<Item = &Stake> {
-        self.answers.values().filter_map(move |view| view.get(key))
+    /// The answers of the user's own source, or of these operators.
+    fn views(&self, operators: &[OperatorId]) -> impl Iterator<Item = &View> {
+        let sources = std::iter::once(None).chain(operators.iter().copied().map(Some));
+        sources.filter_map(|source| self.answers.get(&source))
     }
 
-    /// Each source's stakes for all `keys`.
-    pub fn of_all(&self, keys: &[PublicKeyBytes]) -> impl Iterator<Item = Vec<Stake>> {
-        self.answers.values().filter_map(move |view| keys.iter().map(|key| view.get(key).cloned()).collect())
+    /// Each source's stake data.
+    pub fn of(&self, validator: &Candidate) -> impl Iterator<Item = &Stake> {
+        self.views(&validator.operators).filter_map(|view| view.get(&validator.public_key))
+    }
+
+    /// Each source's stakes for all `keys` of a cluster with these operators.
+    pub fn of_all(
+        &self,
+        operators: &[OperatorId],
+        keys: &[PublicKeyBytes],
+    ) -> impl Iterator<Item = Vec<Stake>> {
+        self.views(operators).filter_map(move |view| keys.iter().map(|key| view.get(key).cloned()).collect())
     }
 
     /// Returns why too few sources responded for these operators' validators, if so.

@@ -1,5 +1,5 @@
 use crypto::bls::SecretKey;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
 

@@ -80,6 +80,7 @@ impl Mover<'_> {
         if answer.execution_optimistic {
             return Err(unknown(OPTIMISTIC));
         }
+        let indices = BTreeSet::from_iter(indices);
         answer.duties.retain(|duty| !duty.seats.is_empty() && indices.contains(&duty.validator_index));
         Ok(answer.duties)
     }

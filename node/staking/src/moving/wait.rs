@@ -262,8 +262,12 @@ impl<'a> Wait<'a> {
         } else {
             let history = mover.history().await?;
             let claims: Vec<_> = self.keys.iter().map(|key| history.claim(key)).collect();
-            if let Some(holder) = claims.iter().find_map(|claim| claim.holder) {
-                return Ok(Err(format!("{holder} still has some of the validators registered")));
+            if let Some((key, holder)) =
+                self.keys.iter().zip(&claims).find_map(|(key, claim)| Some((key, claim.holder?)))
+            {
+                return Ok(Err(format!(
+                    "{holder} still has some of the validators registered (the first: {key})"
+                )));
             }
             let since =
                 history.last_block.saturating_sub(HANDOVER_EPOCHS * mover.registry.rules.slots_per_epoch());

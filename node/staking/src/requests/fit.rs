@@ -4,6 +4,8 @@
 //!
 //! A reason completes the sentence "validator KEY ...".
 
+use std::collections::BTreeMap;
+
 use alloy_primitives::Address;
 use api_client::{COMPOUNDING, GWEI_PER_ETHER, MIN_ETHER, Stake, StakedValidator};
 use types::PublicKeyBytes;
@@ -32,7 +34,7 @@ pub(super) struct BeaconState {
     pub least_age: u64,
     pub stakes: Stakes,
     /// The sender's requests that still wait in the system contracts.
-    pub queued: Vec<(PublicKeyBytes, Request)>,
+    pub queued: BTreeMap<PublicKeyBytes, Vec<Request>>,
     pub limits: RequestLimits,
 }
 
@@ -77,7 +79,7 @@ impl BeaconState {
     }
 
     fn queued_for(&self, key: PublicKeyBytes) -> impl Iterator<Item = Request> {
-        self.queued.iter().filter(move |(validator, _)| *validator == key).map(|(_, request)| *request)
+        self.queued.get(&key).into_iter().flatten().copied()
     }
 
     fn is_under_way(
@@ -248,7 +250,7 @@ mod tests {
             (public_key, Stake { validator: Some(validator), ..Stake::none(public_key) })
         };
         let (stakes, limits) = ([SOURCE, TARGET].map(stake).into(), RequestLimits::default());
-        BeaconState { account: ACCOUNT, epoch: 300, least_age: 256, stakes, queued: Vec::new(), limits }
+        BeaconState { account: ACCOUNT, epoch: 300, least_age: 256, stakes, queued: BTreeMap::new(), limits }
     }
 
     fn stake(state: &mut BeaconState, key: PublicKeyBytes) -> &mut Stake {
@@ -285,10 +287,13 @@ mod tests {
             ),
             (|s| of(s, SOURCE).balance -= 1, [yes, "at most 7.999999999 ETH", done, yes]),
             (|s| of(s, SOURCE).effective_balance = 31 * ETHER, [yes, "at most 0 ETH", done, yes]),
-            (|s| s.queued.push((SOURCE, Request::Exit)), [done, "(exit)", done, "(exit)"]),
-            (|s| s.queued.push((SOURCE, WITHDRAWAL)), ["pending request", done, done, "pending request"]),
+            (|s| s.queued.entry(SOURCE).or_default().push(Request::Exit), [done, "(exit)", done, "(exit)"]),
             (
-                |s| s.queued.push((TARGET, Request::Exit)),
+                |s| s.queued.entry(SOURCE).or_default().push(WITHDRAWAL),
+                ["pending request", done, done, "pending request"],
+            ),
+            (
+                |s| s.queued.entry(TARGET).or_default().push(Request::Exit),
                 [yes, yes, done, "target that has a pending request"],
             ),
             (|s| stake(s, TARGET).validator = None, [yes, yes, done, "target that is not on"]),

@@ -9,9 +9,9 @@ use types::PublicKeyBytes;
 
 use super::fit::BeaconState;
 use super::{Request, RequestLimits, ether};
-use crate::Result;
 use crate::chain::history::History;
 use crate::chain::{ChainError, Outlook, Proof, Registry, Runway};
+use crate::{Result, grouped};
 
 const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
 
@@ -69,15 +69,18 @@ pub(super) async fn check(
         state.validator(target).map_err(|why| ChainError::UnfitRequest { validator: target, why })?;
     // Add consolidations still in the system contract, to any target: the beacon chain lacks them.
     let mut targets: BTreeMap<_, _> = wanted.iter().map(|source| (*source, target)).collect();
-    for (source, request) in &state.queued {
-        if let Request::Consolidation { target } = request {
-            targets.entry(*source).or_insert(*target);
+    for (source, requests) in &state.queued {
+        for request in requests {
+            if let Request::Consolidation { target } = request {
+                targets.entry(*source).or_insert(*target);
+            }
         }
     }
     let sources = stakes_of(registry, state, &targets.keys().copied().collect::<Vec<_>>()).await?;
+    let by_target = grouped(sources, |source| targets.get(&source.public_key).copied());
     // A source also passes on its own incoming stake.
     let arriving = |key: PublicKeyBytes| {
-        let its_sources = sources.iter().filter(|source| targets.get(&source.public_key) == Some(&key));
+        let its_sources = by_target.get(&Some(key)).into_iter().flatten();
         its_sources.map(Stake::expected_ether).sum::<u64>() * GWEI_PER_ETHER
     };
     let coming = stake
@@ -93,7 +96,8 @@ pub(super) async fn check(
         ));
     }
 
-    let Some(ids) = history.registrations().remove(&target).map(|registration| registration.operators) else {
+    let Some(ids) = history.registrations().get(&target).map(|registration| registration.operators.clone())
+    else {
         if state.limits.trust_logs && history.unchecked_blocks > 0 {
             out.warn("the execution client's unverified logs have no registration of the target, so no runway was checked");
         } else {

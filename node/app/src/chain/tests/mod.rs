@@ -104,7 +104,7 @@ impl World {
         account: usize,
         wait: std::time::Duration,
     ) -> Sender<'a> {
-        let mut signing = self.signed_by(account).signing(OUT).unwrap();
+        let mut signing = self.signed_by(account).signing(&self.chain(), OUT).unwrap();
         signing.wait = wait;
         Sender::open(registry, signing, None).await.unwrap().unwrap()
     }

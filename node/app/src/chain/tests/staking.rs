@@ -165,7 +165,7 @@ async fn an_operator_registers_by_its_configuration_though_the_first_client_is_d
     operator_register::register(&args, OUT).await.unwrap();
     let found = world.registry().await.operator_with_key(&OPERATORS[0].public_key().to_base64()).await;
     assert!(found.unwrap().is_some());
-    assert_eq!(args.chain.beacon_url(None).unwrap().unwrap(), "http://a:1");
+    assert_eq!(args.chain.beacon_urls(None).unwrap(), ["http://a:1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -147,7 +147,7 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
     let staking = Staking::from(stake.open_for_call(&of.call.chain, out).await?);
     let mut how = TopUp::new(funding.funding());
     (how.owner, how.below_days, how.allow_liquidated) = (of.owner, args.below_days, args.allow_liquidated);
-    match staking.top_up(&ids, how, of.call.send.signing(out)?).await {
+    match staking.top_up(&ids, how, of.call.send.signing(&of.call.chain, out)?).await {
         Ok(done) => {
             out.result(&done, &done)?;
             let short =
@@ -199,7 +199,7 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
     {
         bail!("not supported by this network's registry contract (v1): the function requires v2");
     }
-    let caller = Caller::open(&registry, of.call.send.signing(out)?, of.owner).await?;
+    let caller = Caller::open(&registry, of.call.send.signing(&of.call.chain, out)?, of.owner).await?;
     if let CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command {
         caller.must_not_repeat()?;
     }

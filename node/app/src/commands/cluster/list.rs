@@ -6,13 +6,13 @@ use std::fmt;
 use alloy_primitives::Address;
 use clap::Args;
 use common::address;
+use common::table::WIDTH;
 use common::words::{listed, plural};
 use serde::Serialize;
+use staking::{ClusterStatus, OwnerState, Staking};
 
 use crate::chain::args::ChainArgs;
-use crate::chain::history::History;
 use crate::chain::stake_args::StakeArgs;
-use crate::chain::{Asset, Money};
 use crate::output::Output;
 
 #[derive(Debug, Args)]
@@ -20,6 +20,10 @@ pub struct ListArgs {
     /// The owners
     #[arg(long, value_name = "ADDRESS,..", value_delimiter = ',', required = true, value_parser = address::parse)]
     owner: Vec<Address>,
+    /// With --json, trust the execution client's logs for the owners' nonces, without verifying them against
+    /// the blocks
+    #[arg(long)]
+    trust_logs: bool,
     #[command(flatten)]
     chain: ChainArgs,
     #[command(flatten)]
@@ -27,127 +31,50 @@ pub struct ListArgs {
 }
 
 #[derive(Serialize)]
-struct Clusters {
-    clusters: Vec<ListedCluster>,
+struct Listing<'a> {
+    owners: &'a [OwnerState],
+    clusters: Vec<&'a ClusterStatus>,
 }
 
-#[derive(Serialize)]
-struct ListedCluster {
-    owner: Address,
-    operators: Vec<u64>,
-    validators: u32,
-    is_liquidated: bool,
-    /// Can be liquidated now.
-    is_liquidatable: bool,
-    /// Liquidatable once the oracles report its effective balance.
-    is_liquidatable_after_report: bool,
-    fee_recipient: Address,
-    asset: Asset,
-    balance: Money,
-    collateral: Money,
-    burn_rate: Money,
-    cost_per_year: Money,
-    runway_blocks: Option<u64>,
-    runway_days: Option<u64>,
-    /// The effective balance is not known, so the runway may be shorter.
-    is_upper_bound: bool,
-}
-
-impl fmt::Display for Clusters {
+impl fmt::Display for Listing<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&plural(self.clusters.len(), "cluster"))?;
-        for one in &self.clusters {
-            write!(
-                f,
-                "\n{}  operators {}  {}  {}  ",
-                one.owner,
-                listed(&one.operators),
-                plural(one.validators, "validator"),
-                one.balance
-            )?;
-            match one.runway_days {
-                _ if one.is_liquidated => f.write_str("LIQUIDATED"),
-                _ if one.is_liquidatable => f.write_str("LIQUIDATABLE"),
-                _ if one.is_liquidatable_after_report => {
-                    f.write_str("LIQUIDATABLE at the next oracle report")
-                }
-                Some(days) if one.is_upper_bound => {
-                    write!(f, "runway at most {} at {} a year", plural(days, "day"), one.cost_per_year)
-                }
-                Some(days) => write!(f, "runway {} at {} a year", plural(days, "day"), one.cost_per_year),
-                None => f.write_str("pays no fees"),
-            }?;
-            write!(f, "  fee recipient {}", one.fee_recipient)?;
+        for owner in self.owners.iter().filter(|owner| !owner.clusters.is_empty()) {
+            write!(f, "\nowner {}  fee recipient {}", owner.owner, owner.fee_recipient)?;
+            for one in &owner.clusters {
+                let name = format!(
+                    "  operators {}  {}",
+                    listed(&one.operators),
+                    plural(one.validators, "validator")
+                );
+                let funds = format!("  {}  {}", one.balance, runway(one));
+                let gap = if name.len() + funds.len() > WIDTH { "\n  " } else { "" };
+                write!(f, "\n{name}{gap}{funds}")?;
+            }
         }
         Ok(())
     }
 }
 
-pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.stake.open(&args.chain, out).await?;
-    let mut clusters = Vec::new();
-    for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
-        let history = History::read_for_costs(&registry, owner, &[], None).await?;
-        for ids in history.clusters() {
-            let cluster = history.cluster(&ids);
-            let charged = registry.funds(owner, &cluster).await?;
-            let outlook = registry.outlook(&history, &ids).await?;
-            let is_upper_bound = outlook.is_doubtful();
-            let funds = outlook.unless_failed()?;
-            let money = |units| funds.asset.money(units);
-            clusters.push(ListedCluster {
-                owner,
-                operators: cluster.operator_ids,
-                validators: cluster.cluster.validator_count,
-                is_liquidated: funds.is_liquidated,
-                is_liquidatable: charged.is_liquidatable(),
-                is_liquidatable_after_report: funds.is_liquidatable(),
-                fee_recipient: history.fee_recipient(),
-                asset: funds.asset,
-                balance: money(funds.balance),
-                collateral: money(funds.collateral),
-                burn_rate: money(funds.burn_rate),
-                cost_per_year: registry.per_year(money(funds.burn_rate)),
-                runway_blocks: funds.runway_blocks(),
-                runway_days: registry.runway_days(&funds),
-                is_upper_bound,
-            });
-        }
+fn runway(cluster: &ClusterStatus) -> String {
+    let bound = if cluster.is_upper_bound { "at most " } else { "" };
+    match cluster.runway_days {
+        _ if cluster.is_liquidated => "LIQUIDATED".to_owned(),
+        _ if cluster.is_liquidatable => "LIQUIDATABLE".to_owned(),
+        _ if cluster.is_liquidatable_after_report => "LIQUIDATABLE at the next oracle report".to_owned(),
+        Some(days) => format!("runway {bound}{} at {} a year", plural(days, "day"), cluster.cost_per_year),
+        None => "pays no fees".to_owned(),
     }
-    let found = Clusters { clusters };
-    out.result(&found, &found)
 }
 
-#[cfg(test)]
-mod tests {
-    use alloy_primitives::U256;
-
-    use super::*;
-
-    #[test]
-    fn one_is_singular_and_a_cluster_below_its_collateral_stands_out() {
-        let money = Asset::Eth.money(U256::ZERO);
-        let one = || ListedCluster {
-            owner: Address::ZERO,
-            operators: vec![1, 2, 3, 4],
-            validators: 1,
-            is_liquidated: false,
-            is_liquidatable: false,
-            is_liquidatable_after_report: false,
-            fee_recipient: Address::ZERO,
-            asset: Asset::Eth,
-            balance: money,
-            collateral: money,
-            burn_rate: money,
-            cost_per_year: money,
-            runway_blocks: Some(7_200),
-            runway_days: Some(1),
-            is_upper_bound: false,
-        };
-        let text = Clusters { clusters: vec![one()] }.to_string();
-        assert!(text.starts_with("1 cluster\n"), "{text}");
-        assert!(text.contains(" 1 validator ") && text.contains("runway 1 day at"), "{text}");
-        let text = Clusters { clusters: vec![ListedCluster { is_liquidatable: true, ..one() }] }.to_string();
-        assert!(text.contains("LIQUIDATABLE") && !text.contains("runway"), "{text}");
+pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
+    let staking = Staking::from(args.stake.open(&args.chain, out).await?);
+    // Only the nonce needs verified logs, and the text does not show it.
+    let trust_logs = args.trust_logs || !out.is_json();
+    let mut owners = Vec::new();
+    for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
+        owners.push(Box::pin(staking.clusters(owner, trust_logs)).await?);
     }
+    let found = Listing { owners: &owners, clusters: owners.iter().flat_map(|one| &one.clusters).collect() };
+    out.result(&found, &found)
 }

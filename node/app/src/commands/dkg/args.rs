@@ -12,11 +12,11 @@ use ceremony::initiator::Initiator;
 use ceremony::pace::AT_ONCE;
 use clap::Args;
 use common::address;
-use common::networks;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
+use crate::chain::args::{BasisArgs, ChainArgs};
 use crate::chain::history::{History, RegisteredOperator};
-use crate::chain::{Amount, Asset, Registry};
+use crate::chain::{Amount, Asset};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -27,14 +27,18 @@ pub struct ReachArgs {
     #[arg(long, value_name = "FILE", required_unless_present = "operator_url")]
     pub operators_file: Option<PathBuf>,
     /// An operator's address; its key is read from the chain. Repeat for each
-    #[arg(long, value_name = "ID=URL", value_parser = parse_operator_url, requires = "execution_url")]
+    #[arg(long, value_name = "ID=URL", value_parser = parse_operator_url)]
     pub operator_url: Vec<(OperatorId, String)>,
+    /// Configuration of a node, for its network and execution clients; flags override it. By default the file
+    /// that `capstan init` wrote, unless the flags give everything
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
     /// JSON-RPC URL of an execution client, to read operator keys and the owner's next nonce from the chain
-    #[arg(long, value_name = "URL", group = "client")]
+    #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
     /// Checkpoint to use instead of old events.
     #[command(flatten)]
-    pub basis: crate::chain::args::BasisArgs,
+    pub basis: BasisArgs,
     /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
@@ -60,28 +64,12 @@ pub struct TrustArgs {
     pub trust_operators_file: bool,
 }
 
-impl TrustArgs {
-    /// Fails if the operators' keys are unverified, and that was not waived.
-    ///
-    /// # Errors
-    /// Neither `--execution-url` nor the waiver was given.
-    pub fn check(&self, reach: &ReachArgs) -> anyhow::Result<()> {
-        if reach.execution_url.is_some() || self.trust_operators_file {
-            return Ok(());
-        }
-        Err(usage(
-            "unverified operator keys: give --execution-url, to check the file's keys against the contract. If you have \
-             checked them yourself, pass --trust-operators-file",
-        ))
-    }
-}
-
 /// The validators' parameters.
 #[derive(Debug, Clone, Args)]
 pub struct TermsArgs {
     /// Name of a built-in network, or a network file
     #[arg(long, value_name = "NAME|FILE")]
-    pub network: String,
+    pub network: Option<String>,
     /// Genesis fork version of the beacon chain, in hex. Required with a network file
     #[arg(long, value_name = "HEX")]
     pub fork_version: Option<ForkVersion>,
@@ -133,9 +121,12 @@ pub struct Prepared {
     pub first: Terms,
     /// The chain's name.
     pub network: String,
+    /// The execution clients; none if the ceremony is held without the chain.
+    pub execution_urls: Vec<String>,
 }
 
-/// Loads the operators and the terms. `ids` will hold shares, and `leaving` only hand theirs over.
+/// Loads the operators and the terms. `ids` will hold shares, and `leaving` only hand theirs over. `trust` is
+/// given for a ceremony that deals new shares.
 ///
 /// # Errors
 /// An input is unreadable or contradicts another.
@@ -144,16 +135,33 @@ pub async fn prepare(
     terms: &TermsArgs,
     ids: &[OperatorId],
     leaving: &[OperatorId],
+    trust: Option<&TrustArgs>,
     out: Output,
 ) -> anyhow::Result<Prepared> {
     let everybody = [ids, leaving].concat();
-    let rules = networks::by_name_or_file(&terms.network)?;
-    rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
+    let needs_keys = trust.is_some_and(|trust| !trust.trust_operators_file);
+    let clients = ChainArgs {
+        config: reach.config.clone(),
+        network: terms.network.clone(),
+        execution_url: reach.execution_url.clone(),
+        basis: reach.basis.clone(),
+    };
+    let needs_chain = !reach.operator_url.is_empty() || reach.basis.is_given();
+    let is_complete = terms.network.is_some() && terms.first_nonce.is_some() && !needs_keys && !needs_chain;
+    // A default configuration must not make a ceremony depend on a client that it does not need.
+    let is_offline = is_complete && reach.config.is_none() && reach.execution_url.is_none();
+    let execution_urls = if is_offline { Vec::new() } else { clients.execution_urls()? };
+    let rules = match &terms.network {
+        Some(network) => common::networks::by_name_or_file(network)?,
+        None => clients.rules()?,
+    };
     files::can_write(&terms.out)?;
     let mut chain = ChainState { rules, next_nonce: None, registered: Vec::new() };
-    if let Some(url) = &reach.execution_url {
-        let registry = Registry::open(url, &chain.rules).await?.with_reporter(std::sync::Arc::new(out));
-        let registry = reach.basis.apply_to(registry)?;
+    if execution_urls.is_empty() && !needs_chain {
+        chain.rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
+    } else {
+        clients.tell_default(out)?;
+        let registry = Box::pin(clients.registry(out)).await?;
         let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;
         chain.next_nonce = Some(history.next_nonce());
         chain.registered = history.operators(&registry, ids).await?;
@@ -167,7 +175,13 @@ pub async fn prepare(
     }
     let first = chain.terms(terms)?;
     let operators = chain.operators(reach, &everybody)?;
-    Ok(Prepared { operators, first, network: chain.rules.name })
+    if needs_keys && execution_urls.is_empty() {
+        return Err(usage(
+            "unverified operator keys: give --execution-url, to check the file's keys against the contract. If you have \
+             checked them yourself, pass --trust-operators-file",
+        ));
+    }
+    Ok(Prepared { operators, first, network: chain.rules.name, execution_urls })
 }
 
 impl ChainState {

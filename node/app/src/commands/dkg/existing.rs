@@ -138,7 +138,7 @@ fn build_messages<T>(
 /// The owner's signature, or `None` after printing the text to sign.
 async fn owner_signature<T: Encode>(
     owned: &OwnedArgs,
-    reach: &ReachArgs,
+    execution_urls: Vec<String>,
     first: &Terms,
     messages: &[T],
     out: Output,
@@ -153,8 +153,8 @@ async fn owner_signature<T: Encode>(
             return Ok(None);
         }
     };
-    if let Some(url) = &reach.execution_url {
-        let accounts = Accounts::new(vec![url.clone()], None);
+    if !execution_urls.is_empty() {
+        let accounts = Accounts::new(execution_urls, None);
         if !accounts.signed(owner, owner_hash(messages), &signature).await? {
             bail!(
                 "{owner} did not sign this request: run the command without --signature, and sign the text that it prints"
@@ -172,10 +172,11 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
-    let Prepared { operators, first, network } = prepare(reach, terms, &ids, &[], out).await?;
+    let Prepared { operators, first, network, execution_urls } =
+        prepare(reach, terms, &ids, &[], None, out).await?;
     let committee = operators.committee(&ids)?;
     let messages = build_messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
-    let Some(signature) = owner_signature(owned, reach, &first, &messages, out).await? else {
+    let Some(signature) = owner_signature(owned, execution_urls, &first, &messages, out).await? else {
         return Ok(());
     };
     let initiator = reach.initiator(&operators, &committee, network, out).await?;
@@ -192,12 +193,12 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
     let leaving: Vec<_> = old.iter().copied().filter(|id| !new.contains(id)).collect();
-    let Prepared { operators, first, network } = prepare(reach, terms, &new, &leaving, out).await?;
-    args.trust.check(reach)?;
+    let Prepared { operators, first, network, execution_urls } =
+        prepare(reach, terms, &new, &leaving, Some(&args.trust), out).await?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
     let messages =
         build_messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;
-    let Some(signature) = owner_signature(owned, reach, &first, &messages, out).await? else {
+    let Some(signature) = owner_signature(owned, execution_urls, &first, &messages, out).await? else {
         return Ok(());
     };
     let initiator = reach.initiator(&operators, &new, network, out).await?;

@@ -34,8 +34,8 @@ pub struct InitArgs {
 /// Something is missing, or an operator did not do its part.
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let Prepared { operators, first, network } = prepare(&args.reach, &args.terms, &ids, &[], out).await?;
-    args.trust.check(&args.reach)?;
+    let Prepared { operators, first, network, .. } =
+        prepare(&args.reach, &args.terms, &ids, &[], Some(&args.trust), out).await?;
     let committee = operators.committee(&ids)?;
     let terms = (0..u64::from(args.validators)).map(|more| {
         let nonce = nonce::later(first.nonce, more);

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
-use anyhow::bail;
 use ceremony::client::{self, Operators, Trust};
 use ceremony::versions::{REMEDY, Versions};
 use clap::Args;
@@ -14,7 +13,7 @@ use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
 
-use crate::exit::{Exit, reported};
+use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
 /// `capstan dkg ping`
@@ -68,10 +67,10 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     let mut entries = client::read(&args.operators_file)?;
     entries.retain(|entry| args.operators.is_empty() || args.operators.contains(&entry.id));
     if let Some(missing) = args.operators.iter().find(|id| entries.iter().all(|entry| entry.id != **id)) {
-        bail!("operator {missing} is not in {}", args.operators_file.display());
+        return Err(usage(format!("operator {missing} is not in {}", args.operators_file.display())));
     }
     if entries.is_empty() {
-        bail!("no operators found in {}", args.operators_file.display());
+        return Err(usage(format!("no operators found in {}", args.operators_file.display())));
     }
     let unready =
         |id, url, problem| Pong { id, url, version: None, is_chain_connected: false, problem: Some(problem) };

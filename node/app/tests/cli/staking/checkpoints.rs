@@ -484,3 +484,17 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
     };
     refused(head, &rename, "the registration status of validator");
 }
+
+#[test]
+fn commands_start_from_the_configured_checkpoint_if_no_client_has_the_history() {
+    let world = Pruned::start();
+    let node = world.serving();
+    let digest = &world.wait_for_offer(&node)["digest"];
+    let checkpoint = format!("[checkpoint]\nsources = ['{}']\ndigest = {digest}", node.url());
+    for (client, uses_checkpoint) in [(&world.chain.url, true), (&world.whole, false)] {
+        world.chain.configure(client, &checkpoint);
+        let listed = world.chain.plain(&format!("cluster list --owner {OWNER}"));
+        assert!(listed.stdout.starts_with("2 clusters"), "{}", listed.stderr);
+        assert_eq!(listed.stderr.contains("starting from the checkpoint"), uses_checkpoint);
+    }
+}

@@ -54,6 +54,7 @@ fn a_validator_whose_log_is_missing_still_counts_with_its_stake() {
 
     chain.omit(first);
     assert_eq!((chain.ok(&list), chain.ok(&check)), sound);
+    assert_eq!(chain.ok(&format!("{list} --trust-logs"))["clusters"], sound.0["clusters"]);
     let call = |words: &str| chain.ok(&format!("cluster {words} --operators 1,2,3,4 {node} {BY_OWNER}"));
     assert!(call("withdraw --keep-days 30")["action"].is_null());
     assert!(call("deposit --days 90")["action"].is_string());

@@ -13,6 +13,7 @@ mod from_checkpoint;
 mod gaps;
 mod model;
 mod moving;
+mod pools;
 mod ready;
 mod released;
 mod requests;

@@ -335,7 +335,9 @@ fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
     world.mine();
     world.waits(words, "participation is low");
     let register = world.with("register --keyshares new --days 30 --signer-key-file owner");
-    world.chain.refused(&register, "participation is low");
+    world
+        .chain
+        .refused(&register, &format!("validator {} was removed recently, and participation is low", key(0)));
 
     world.beacon.change(key(WITNESS + 1), |one| one.live = 0..FAR_FUTURE);
     let world = world.justifying(3);

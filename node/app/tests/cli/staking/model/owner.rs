@@ -245,7 +245,7 @@ impl World {
         // The beacon chain is seen through the owner's own beacon node, or through a node.
         let staking = self.connect(rng.one_in(2)).await;
         let report = staking.check(&self.selected(question.lot), &check).await.unwrap();
-        let text = report.to_string();
+        let text = serde_json::to_string(&report).unwrap();
         let named = text
             .split_once("has a runway of ")
             .map(|(_, rest)| rest.split(' ').next().unwrap().parse().unwrap());

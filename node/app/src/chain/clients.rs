@@ -1,0 +1,124 @@
+//! Finds the network and its clients, by flags and by a node's configuration.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use common::{networks, urls};
+use daemon::config::NodeConfig;
+use staking::chain::Registry;
+use staking::{ChainError, Staking};
+use types::NetworkRules;
+
+use super::args::ChainArgs;
+use crate::commands::node_args::{default_config, locate};
+use crate::exit::usage;
+use crate::output::Output;
+
+const UNNAMED: &str = "no network specified: pass --config, or --network and --execution-url";
+
+/// The network of a configuration, if it names one.
+fn network_of(config: &NodeConfig) -> anyhow::Result<Option<NetworkRules>> {
+    let is_named = config.network.name.is_some() || config.network.file.is_some();
+    is_named.then(|| daemon::setup::rules(config)).transpose()
+}
+
+impl ChainArgs {
+    /// The default configuration, unless flags make it needless or name another network.
+    fn default_file(&self) -> anyhow::Result<Option<&'static Path>> {
+        let is_needed = self.config.is_none() && (self.network.is_none() || self.execution_url.is_none());
+        let Some(file) = default_config().filter(|_| is_needed).map(Path::new) else { return Ok(None) };
+        let Some(network) = &self.network else { return Ok(Some(file)) };
+        Ok((network_of(&locate(file)?)? == Some(networks::by_name_or_file(network)?)).then_some(file))
+    }
+
+    /// The configuration that gives what the flags do not.
+    pub(crate) fn configuration(&self) -> anyhow::Result<Option<NodeConfig>> {
+        let file = self.default_file()?.map(PathBuf::from).or_else(|| self.config.clone());
+        file.as_deref().map(locate).transpose()
+    }
+
+    /// Says which configuration a transaction is made by, if the command line does not.
+    pub(crate) fn tell_default(&self, out: Output) -> anyhow::Result<()> {
+        if let Some(file) = self.default_file()? {
+            out.note(format_args!("using {}", file.display()));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn rules(&self) -> anyhow::Result<NetworkRules> {
+        match (&self.network, self.configuration()?) {
+            (Some(network), _) => Ok(networks::by_name_or_file(network)?),
+            (None, Some(config)) => network_of(&config)?
+                .ok_or_else(|| usage("the configuration names no network: pass --network")),
+            (None, None) => Err(usage(UNNAMED)),
+        }
+    }
+
+    /// The flag's execution client, or else the configured ones.
+    pub(crate) fn execution_urls(&self) -> anyhow::Result<Vec<String>> {
+        Ok(match &self.execution_url {
+            Some(url) => vec![urls::only(url).map_err(|why| usage(format!("--execution-url: {why}")))?],
+            None => self.configuration()?.map(|config| config.execution.urls).unwrap_or_default(),
+        })
+    }
+
+    /// Returns `flag`, or else the configured beacon nodes.
+    pub(crate) fn beacon_urls(&self, flag: Option<&str>) -> anyhow::Result<Vec<String>> {
+        Ok(match flag {
+            Some(url) => vec![url.to_owned()],
+            None => self.configuration()?.map(|config| config.beacon.urls).unwrap_or_default(),
+        })
+    }
+
+    /// Opens the network's registry.
+    ///
+    /// # Errors
+    /// The network cannot be read, or [`ChainError`].
+    pub async fn open(&self) -> anyhow::Result<Registry> {
+        self.registry(Output::new(false)).await
+    }
+
+    /// As [`Self::open`], reporting to `out`, so that `--json` never prompts.
+    pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
+        let network = self.rules()?;
+        network.warning().inspect(|warning| out.note(format_args!("warning: {warning}")));
+        let (registry, spares) = Box::pin(self.connect(&network)).await?;
+        let registry = self.basis.apply_to(registry.with_reporter(Arc::new(out)))?;
+        let Some(config) = self.configuration()? else { return Ok(registry) };
+        // In the node's order: its other clients, those for history, its checkpoint.
+        let history = spares.iter().chain(&config.execution.history_urls).filter_map(|url| url.parse().ok());
+        let registry = registry.with_history_urls(history.collect());
+        Ok(match config.checkpoint.sources().filter(|_| !self.basis.is_given()) {
+            Some(sources) if Box::pin(registry.is_pruned()).await? => registry.with_checkpoint(sources),
+            _ => registry,
+        })
+    }
+
+    /// Connects to the first execution client that works. Also returns those after it.
+    async fn connect(&self, network: &NetworkRules) -> anyhow::Result<(Registry, Vec<String>)> {
+        let mut clients = self.execution_urls()?.into_iter();
+        let mut first_failure = None;
+        while let Some(url) = clients.next() {
+            match Registry::open(&url, network).await {
+                Ok(registry) => return Ok((registry, clients.collect())),
+                Err(error @ ChainError::Url { .. }) => return Err(usage(error.to_string())),
+                Err(error) => first_failure = first_failure.or(Some(error)),
+            }
+        }
+        Err(match (first_failure, self.default_file()?) {
+            (Some(error), Some(file)) => {
+                anyhow::Error::new(error).context(format!("using {}", file.display()))
+            }
+            (Some(error), None) => error.into(),
+            (None, None) if self.config.is_none() => usage(format!(
+                "no execution client for network {}: pass --execution-url, or the --config of a node on that network",
+                network.name
+            )),
+            (None, _) => usage("the configuration names no execution client: pass --execution-url"),
+        })
+    }
+
+    pub(crate) async fn staking(&self, out: Output) -> anyhow::Result<Staking> {
+        Ok(self.registry(out).await?.into())
+    }
+}
