@@ -190,13 +190,23 @@ impl Books {
         epoch: Epoch,
         with_validators: bool,
     ) -> io::Result<(Summary, Option<Validators>, bool)> {
+        self.load_some(epoch, with_validators, &[])
+    }
+
+    /// As [`Self::load`], but may leave out the validators that are not in `only`, unless that is empty.
+    pub(crate) fn load_some(
+        &self,
+        epoch: Epoch,
+        with_validators: bool,
+        only: &[u64],
+    ) -> io::Result<(Summary, Option<Validators>, bool)> {
         // Try the old name first.
         let open = |is_final| File::open(self.path(epoch, is_final)).map(|file| (file, is_final));
         let (opened, is_final) = match open(false) {
             Err(error) if error.kind() == ErrorKind::NotFound => open(true)?,
             opened => opened?,
         };
-        let (summary, validators) = file::decode(opened, with_validators)?;
+        let (summary, validators) = file::decode(opened, with_validators, only)?;
         Ok((summary, validators, is_final))
     }
 

@@ -19,7 +19,7 @@ use types::{Address, Epoch};
 
 use crate::books::Books;
 use crate::calendar::{Day, Times};
-use crate::file::{Cluster, MissedPayloads, Packed, Validators, pack, read_json_line, unpack};
+use crate::file::{Cluster, MissedPayloads, Packed, Validators, pack, read_json_line, read_rows, unpack};
 use crate::sums::{Part, Parts, Sums, Tally};
 
 /// Directory of the daily sums, in a data directory or a backup.
@@ -157,6 +157,16 @@ impl Days {
 
     /// Reads a day; empty if it has no file. The validators are `None` if not requested or no longer kept.
     pub(crate) fn read(&self, day: Day, with_validators: bool) -> io::Result<(Head, Option<Validators>)> {
+        self.read_some(day, with_validators, &[])
+    }
+
+    /// As [`Self::read`], but may leave out the validators that are not in `only`, unless that is empty.
+    pub(crate) fn read_some(
+        &self,
+        day: Day,
+        with_validators: bool,
+        only: &[u64],
+    ) -> io::Result<(Head, Option<Validators>)> {
         let mut file = match File::open(self.path(day)) {
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 return Ok((Head::default(), with_validators.then(Vec::new)));
@@ -167,7 +177,7 @@ impl Days {
         if !with_validators || file.fill_buf()?.is_empty() {
             return Ok((head, None));
         }
-        let rows: Vec<Vec<Row>> = read_json_line(&mut file)?;
+        let rows: Vec<Vec<Row>> = read_rows(&mut file, only)?;
         if rows.len() < head.clusters.len() {
             return Err(ErrorKind::UnexpectedEof.into());
         }

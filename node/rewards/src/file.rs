@@ -10,6 +10,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use journal::Wei;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
+use serde_json::value::RawValue;
 use types::{Address, Root};
 
 use crate::entry::{Entry, EpochRecord, Estimates, Figure};
@@ -218,8 +219,12 @@ pub(crate) fn encode(account: &EpochRecord, mut reasons: Vec<UnknownPart>) -> io
     Ok((summary, bytes))
 }
 
-/// Reads line 1, and line 2 if `with_validators`. Blocking.
-pub(crate) fn decode(file: File, with_validators: bool) -> io::Result<(Summary, Option<Validators>)> {
+/// Reads line 1, and if `with_validators` line 2 as [`read_rows`] does. Blocking.
+pub(crate) fn decode(
+    file: File,
+    with_validators: bool,
+    only: &[u64],
+) -> io::Result<(Summary, Option<Validators>)> {
     let mut file = BufReader::new(file);
     let mut summary: Summary = read_json_line(&mut file)?;
     let mut has_states = true;
@@ -233,7 +238,7 @@ pub(crate) fn decode(file: File, with_validators: bool) -> io::Result<(Summary, 
     if !with_validators {
         return Ok((summary, None));
     }
-    let rows: Vec<Vec<Row>> = read_json_line(&mut file)?;
+    let rows: Vec<Vec<Row>> = read_rows(&mut file, only)?;
     if rows.len() < summary.clusters.len() {
         return Err(ErrorKind::UnexpectedEof.into());
     }
@@ -287,7 +292,34 @@ pub(crate) fn account(summary: &Summary, validators: Validators) -> EpochRecord 
 }
 
 pub(crate) fn read_json_line<T: DeserializeOwned>(file: &mut BufReader<File>) -> io::Result<T> {
+    Ok(serde_json::from_slice(&read_line(file)?)?)
+}
+
+/// Reads each cluster's rows of validators. If `only` has indices, the rows that begin with another are passed
+/// over undecoded.
+pub(crate) fn read_rows<R: DeserializeOwned>(
+    file: &mut BufReader<File>,
+    only: &[u64],
+) -> io::Result<Vec<Vec<R>>> {
+    if only.is_empty() {
+        return read_json_line(file);
+    }
+    let only: BTreeSet<_> = only.iter().copied().collect();
+    let may_be_wanted = |row: &&RawValue| index_of(row).is_none_or(|index| only.contains(&index));
+    let decode = |rows: Vec<&RawValue>| -> serde_json::Result<Vec<R>> {
+        rows.into_iter().filter(may_be_wanted).map(|row| serde_json::from_str(row.get())).collect()
+    };
+    let line = read_line(file)?;
+    let clusters: Vec<Vec<&RawValue>> = serde_json::from_slice(&line)?;
+    Ok(clusters.into_iter().map(decode).collect::<Result<_, _>>()?)
+}
+
+fn index_of(row: &RawValue) -> Option<u64> {
+    row.get().strip_prefix('[')?.split_once(',')?.0.parse().ok()
+}
+
+fn read_line(file: &mut BufReader<File>) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.by_ref().take(MAX_LINE).read_until(b'\n', &mut bytes)?;
-    Ok(serde_json::from_slice(&bytes)?)
+    Ok(bytes)
 }

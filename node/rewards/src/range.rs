@@ -120,7 +120,7 @@ impl Books {
         let (time, end_time) = self.time_span(epoch.get(), epoch.get());
         let mut row = EpochRewards { epoch: epoch.get(), time: time.unwrap_or(0), ..EpochRewards::default() };
         let mut all = Rewards::default();
-        match self.load(epoch, filter.needs_validators()) {
+        match self.load_some(epoch, filter.needs_validators(), &filter.indices) {
             Ok((summary, validators, is_finalized)) => {
                 all = filter.select(summary.clusters, validators, self.times);
                 let reasons = summary.reasons.into_iter();
@@ -250,7 +250,7 @@ impl Books {
             total.add(&part.total);
             all.add(part);
         };
-        if let Ok((head, validators)) = self.days.read(day, needs_validators)
+        if let Ok((head, validators)) = self.days.read_some(day, needs_validators, &filter.indices)
             && validators.is_some() == needs_validators
             && head.epochs.iter().all(|epoch| (first..=last).contains(epoch))
         {
@@ -259,7 +259,8 @@ impl Books {
         }
         for (epoch, _) in stored.range(Epoch(first)..=Epoch(last)) {
             if !counted.contains(&epoch.get())
-                && let Ok((summary, validators, is_final)) = self.load(*epoch, needs_validators)
+                && let Ok((summary, validators, is_final)) =
+                    self.load_some(*epoch, needs_validators, &filter.indices)
             {
                 add(summary.clusters, validators);
                 counted.insert(epoch.get());

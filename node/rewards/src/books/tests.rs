@@ -378,3 +378,24 @@ fn a_file_that_cannot_be_opened_is_not_taken_for_one_that_is_gone() {
     let row = books.read(Epoch(0), &Filter::default()).epochs.remove(0);
     assert!(row.unknown_because.unwrap().starts_with("cannot read") && !row.is_pending);
 }
+
+#[test]
+fn one_validator_is_read_without_decoding_the_others() {
+    let dir = TempDir::new().unwrap();
+    let books = started(&dir);
+    let entries = vec![entry(1, Figure::Known(5)), entry(2, Figure::Known(7))];
+    books.write(Epoch(0), &EpochRecord { entries, ..EpochRecord::default() }).unwrap();
+    books.make_final(Epoch(0)).unwrap();
+    let day = books.days.list().unwrap().pop_first().unwrap();
+    for path in [books.path(Epoch(0), true), books.days.path(day)] {
+        let text = fs::read_to_string(&path).unwrap();
+        fs::write(path, text.replace("\n[[[1,", "\n[[[1,\"no row\",")).unwrap();
+    }
+    for by_day in [false, true] {
+        let of = |index| {
+            let filter = Filter { indices: vec![index], ..Filter::default() };
+            earned(&ask(&books, 0, Range { by_day, ..Range::default() }, &filter).0)
+        };
+        assert_eq!([of(1), of(2)], [0, 7]);
+    }
+}
