@@ -110,7 +110,7 @@ fn the_worked_example_of_the_handshake_has_its_peer_id() {
     assert_eq!(place.json(&args)["peer_id"], "16Uiu2HAm4Ms862Gnqafssgvik4JJ1LuqWMcKNipq4nm2UaoLRbeP");
     place.write("network.key", "0123", 0o600);
     let short = place.run(&args);
-    assert_eq!(short.code, 1);
+    assert_eq!(short.code, 2);
     assert!(short.stderr.contains("32 bytes in hex"), "{}", short.stderr);
 }
 

@@ -66,7 +66,7 @@ impl NamedFiles {
     }
 }
 
-/// Fails for a directory, a socket, a pipe, which can be read only once, and a file too large for any setting.
+/// Fails for a directory, a socket, a pipe, which can be read only once, and a file that is too large.
 fn digest(path: &Path) -> io::Result<[u8; 32]> {
     let metadata = path.metadata()?;
     if !metadata.is_file() {

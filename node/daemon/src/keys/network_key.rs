@@ -5,14 +5,13 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::Context;
 use common::Reporter;
 use common::files::{Secret, read_secret, write_new_secret};
 use common::hex_key;
 use network::NetworkKey;
 use zeroize::Zeroizing;
 
-use crate::errors::decide;
+use crate::errors::{decide, usage};
 
 /// Advice for a read-only configuration directory, such as a Kubernetes config map.
 pub const ELSEWHERE: &str = "set p2p.key_file to a path in a writable directory, such as the data directory";
@@ -50,12 +49,12 @@ pub fn read(path: &Path, out: impl Reporter + Copy) -> anyhow::Result<NetworkKey
     let file = read_secret(path)?;
     file.check_mode(path, Secret::Password)?.inspect(|warning| out.note(format_args!("warning: {warning}")));
     let bytes = hex_key::parse(&file.text).map_err(|why| {
-        anyhow::anyhow!(
+        usage(format!(
             "network key file {}: {why}. If you delete the file, the next start generates a new key",
             path.display()
-        )
+        ))
     })?;
-    NetworkKey::from_bytes(*bytes).with_context(|| format!("network key file {}", path.display()))
+    NetworkKey::from_bytes(*bytes).map_err(|why| usage(format!("network key file {}: {why}", path.display())))
 }
 
 /// A lock that marks a key file as in use: two nodes with one peer id push each other off their peers. The
