@@ -200,6 +200,7 @@ const SLICES = {
   "bench-parts": [bench("bls", 2), bench("validation", 4), bench("flood", 4), bench("registry", 6), bench("signer", 3), bench("first-start", 8)],
   "bench-duties": [bench("committee", 16), bench("burst", 6), bench("api", 10)],
   "bench-start": [bench("checkpoint", 20), bench("aged", 15)],
+  "bench-commands": [bench("commands", 15)],
   "bench-relay": [bench("wide relay", 20), bench("wide first-start", 8)],
   "bench-many": [bench("wide committees", 7), bench("wide large", 7), bench("wide strangers", 9), bench("wide scale", 12)],
   // Long enough for the ledger to be full, after which memory must not grow.

@@ -173,6 +173,15 @@ pub const AGED_MEMORY_GROWTH: Goal = required("memory, days 26 to 30 against 21 
 /// `aged month`: likewise, of the one that grew most.
 pub const AGED_DISK_GROWTH: Goal =
     required("each database, days 26 to 30 against 21 to 25", AtMost(1.05), "", 2);
+/// `commands`: work that fails costs little, so the other figures would leave it out.
+pub const COMMANDS_FAILED: Goal = required("commands and routes that fail", AtMost(0.0), "", 0);
+/// `commands`: in processor time, of the row that grows most.
+pub const COMMANDS_GROWTH: Goal = time("worst growth for ten times the input", AtMost(12.0), "", 1);
+/// `commands`: the command's peak, at the large size.
+pub const COMMANDS_DUTIES_MEMORY: Goal =
+    required("memory of `duties --validator`, ten times the range", AtMost(1.25), "", 2);
+/// `commands`: what a scrypt keystore adds to `validator split`, the median of the turns.
+pub const COMMANDS_SCRYPT: Goal = time("a scrypt keystore against OpenSSL", AtMost(1.2), "", 2);
 
 #[cfg(test)]
 mod tests {
@@ -202,6 +211,8 @@ mod tests {
         SCALE_MISSED,
         AGED_MEMORY_GROWTH,
         AGED_DISK_GROWTH,
+        COMMANDS_FAILED,
+        COMMANDS_DUTIES_MEMORY,
     ];
     const TARGETS: &[Goal] = &[
         SIGNING,
@@ -248,6 +259,8 @@ mod tests {
         AGED_START_KILLED,
         AGED_MEMORY,
         AGED_ANSWER,
+        COMMANDS_GROWTH,
+        COMMANDS_SCRYPT,
     ];
 
     #[test]

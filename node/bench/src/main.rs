@@ -43,6 +43,7 @@ fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
         Some("bls") => commands::bls::run(out),
         Some("burst") => commands::committee::burst::run(out),
         Some("checkpoint") => commands::checkpoint::run(out),
+        Some("commands") => commands::growth::run(out),
         Some("committee") => commands::committee::run(out),
         Some("first-start") => commands::registry::first_start::run(out),
         Some("flood") => commands::flood::run(out),
@@ -51,7 +52,7 @@ fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
         Some("validation") => commands::validation::run(out),
         Some("wide") => commands::wide::run(out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | registry | first-start | checkpoint | committee | burst | api | signer | aged | wide"
+            "usage: scripts/bench bls | validation | flood | registry | first-start | checkpoint | committee | burst | api | signer | aged | commands | wide"
         ),
     }
 }

@@ -5,6 +5,7 @@ pub mod bls;
 pub mod checkpoint;
 pub mod committee;
 pub mod flood;
+pub mod growth;
 pub mod registry;
 pub mod signer;
 mod support;

@@ -27,6 +27,7 @@ pub struct Diary {
     log: DutyLog,
     events: EventLog,
     validators: u64,
+    missed_one_in: u64,
 }
 
 impl Diary {
@@ -35,7 +36,13 @@ impl Diary {
         let events = EventLog::open(Arc::clone(&journal), rules, retention)?;
         let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
         let committer = DutyEvents { log: events.clone(), sets, lost: Vec::new(), harmless: None };
-        Ok(Self { log: DutyLog::new(journal).committed_by(Arc::new(committer)), events, validators })
+        let log = DutyLog::new(journal).committed_by(Arc::new(committer));
+        Ok(Self { log, events, validators, missed_one_in: MISSED_ONE_IN })
+    }
+
+    /// With another share of missed votes.
+    pub fn missing_one_in(self, missed_one_in: u64) -> Self {
+        Self { missed_one_in, ..self }
     }
 
     pub fn events(&self) -> LogStatus {
@@ -50,7 +57,8 @@ impl Diary {
     /// Writes them as they have ended, and tidies.
     pub fn end(&self, slots: Range<u64>) -> Result<()> {
         let now = Slot(slots.end);
-        self.log.write(&self.duties(slots)?.into_iter().map(ended).collect::<Vec<_>>())?;
+        let records = self.duties(slots)?.into_iter().map(|record| ended(record, self.missed_one_in));
+        self.log.write(&records.collect::<Vec<_>>())?;
         while self.log.tidy(now)? {}
         Ok(())
     }
@@ -75,7 +83,7 @@ impl Diary {
 }
 
 /// With as much noted as a node notes: some 1,100 bytes.
-fn ended(record: DutyRecord) -> DutyRecord {
+fn ended(record: DutyRecord, missed_one_in: u64) -> DutyRecord {
     let root = keccak256([record.slot.get(), record.validator_index.get()].map(u64::to_le_bytes).concat());
     let chance = root.first_chunk().copied().map_or(0, u64::from_le_bytes);
     let heard_at = 1_500_000 + chance % 100_000;
@@ -87,7 +95,7 @@ fn ended(record: DutyRecord) -> DutyRecord {
         return DutyRecord { outcome: Outcome::NotSelected, micros, heard, ..record };
     }
     let (round, right) = (Some(Round::FIRST), Some(true));
-    let is_missed = chance % MISSED_ONE_IN == 0;
+    let is_missed = chance % missed_one_in == 0;
     DutyRecord {
         outcome: if is_missed { Outcome::Failed } else { Outcome::Submitted },
         reason: is_missed.then(|| "no_quorum".to_owned()),

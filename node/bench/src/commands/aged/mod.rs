@@ -2,7 +2,7 @@
 //! and history beside a young one; `month` takes the databases through 30 days on a fast clock. Without a
 //! word it does both.
 
-mod diary;
+pub mod diary;
 mod month;
 mod start;
 

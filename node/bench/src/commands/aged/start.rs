@@ -62,7 +62,7 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
     let mut nodes = [Restarted { node: young, folder: home(1) }, Restarted { node: aged, folder: home(2) }];
 
     let data = home(2).join("data");
-    nodes[1].stop("-TERM")?;
+    nodes[1].node.stop("-TERM")?;
     fs::remove_dir_all(data.join("journal"))?;
     std::os::unix::fs::symlink(folder.join("journal"), data.join("journal"))?;
     fill_history(&data)?;
@@ -85,15 +85,15 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
     for (signal, after) in [("-TERM", "a stop"), ("-KILL", "kill -9")] {
         let mut starts = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
-            for (node, starts) in nodes.iter_mut().zip(&mut starts) {
+            for (restarted, starts) in nodes.iter_mut().zip(&mut starts) {
                 let (slot, into) = running.world.now()?;
                 if into > INTO_SLOT {
                     running.world.until(slot.next()).await?;
                 }
                 sleep(INTO_SLOT.saturating_sub(running.world.now()?.1)).await;
                 signature.sample(100);
-                node.stop(signal)?;
-                starts.push(node.start().await?);
+                restarted.node.stop(signal)?;
+                starts.push(restarted.start().await?);
             }
         }
         let of = |part: fn(&Start) -> f64| {
@@ -162,16 +162,6 @@ struct Restarted<'a> {
 }
 
 impl Restarted<'_> {
-    fn stop(&mut self, signal: &str) -> Result<()> {
-        let process = &mut self.node.process.0;
-        ensure!(
-            Command::new("kill").args([signal, &process.id().to_string()]).status()?.success(),
-            "kill failed"
-        );
-        process.wait()?;
-        Ok(())
-    }
-
     async fn start(&mut self) -> Result<Start> {
         let (path, mut command) = (self.folder.join("log"), Command::new(capstan()?));
         let log = File::create(&path)?;

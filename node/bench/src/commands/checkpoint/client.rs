@@ -1,7 +1,6 @@
-//! The execution client of this benchmark: it has receipts that make up its headers' roots, answers views,
-//! and may be pruned.
+//! The execution client of this benchmark and of `commands`: it has receipts that make up its headers' roots,
+//! answers views, and may be pruned.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +8,8 @@ use alloy_primitives::{Bytes, U64, U256, hex};
 use anyhow::Result;
 use axum::Router;
 use axum::routing::post;
-use contracts_abi::view;
+use contracts_abi::view::accounting::{self, Books};
+use contracts_abi::{Cluster, ClusterRef, view};
 use serde_json::{Value, json};
 use test_support::execution::{self, JSON};
 use test_support::rpc::RpcError;
@@ -17,16 +17,17 @@ use types::receipts::{Log, Receipt};
 use types::{Address, Root};
 use url::Url;
 
-use super::history::{History, LAST_OPERATOR};
+use super::history::History;
 use crate::commands::registry::{chain, client};
 
-const REQUEST: Duration = Duration::from_millis(30);
+/// Of every header, for commands that size a transaction.
+const GAS: &str = r#""baseFeePerGas":"0x1","gasLimit":"0x3938700""#;
 
 /// Serves until the runtime ends. Of blocks before the last `kept` it has only the headers, as geth has after
-/// it expired its history.
-pub async fn serve(history: Arc<History>, kept: u64) -> Result<Url> {
+/// it expired its history. Each request takes `delay`.
+pub async fn serve(history: Arc<History>, kept: u64, delay: Duration) -> Result<Url> {
     let answer = async move |body: axum::body::Bytes| {
-        tokio::time::sleep(REQUEST).await;
+        tokio::time::sleep(delay).await;
         let request = serde_json::from_slice(&body).unwrap_or_default();
         (JSON, execution::answer(&request, |method, parameters| one(&history, kept, method, &parameters[0])))
     };
@@ -43,13 +44,17 @@ fn one(history: &History, kept: u64, method: &str, parameter: &Value) -> Result<
         .or(by_hash(&parameter["blockHash"]))
         .unwrap_or_else(|| chain.head());
     match (method, block.saturating_add(kept) <= chain.head()) {
-        ("eth_call", _) => Ok(call(&history.counts, parameter)),
+        ("eth_call", _) => Ok(call(history, parameter)),
+        ("eth_blockNumber", _) => Ok(format!("\"{:#x}\"", chain.head())),
+        ("eth_estimateGas", _) => Ok("\"0x30000\"".to_owned()),
+        ("eth_getTransactionCount", _) => Ok("\"0x0\"".to_owned()),
+        ("eth_getStorageAt", _) => Ok(format!("\"{}\"", Root::ZERO)),
         ("eth_getBlockByNumber" | "eth_getBlockReceipts" | "eth_getLogs", true) => {
             Err(RpcError::new(4444, "pruned history unavailable"))
         }
         ("eth_getBlockByNumber" | "eth_getHeaderByNumber", _) => {
             let root = history.receipts_root(block);
-            Ok(chain.header(block).replace('}', &format!(",\"receiptsRoot\":\"{root}\"}}")))
+            Ok(chain.header(block).replace('}', &format!(",\"receiptsRoot\":\"{root}\",{GAS}}}")))
         }
         ("eth_getBlockReceipts", _) => Ok(receipts(block, &chain.receipts(block)).to_string()),
         ("eth_getLogs", _) if !parameter["topics"][0].is_null() => {
@@ -90,7 +95,7 @@ fn receipts(block: u64, receipts: &[Receipt]) -> Value {
 
 /// What a registry of the first generation answers. Clusters and validators are all confirmed, as these
 /// checkpoints are true.
-fn call(counts: &BTreeMap<u64, u64>, call: &Value) -> String {
+fn call(history: &History, call: &Value) -> String {
     let data = call["data"]
         .as_str()
         .or(call["input"].as_str())
@@ -99,10 +104,16 @@ fn call(counts: &BTreeMap<u64, u64>, call: &Value) -> String {
     let id = data.last_chunk().copied().map_or(0, u64::from_be_bytes);
     let words = if data == view::version_call() {
         vec![U256::from(32), U256::from(6), U256::from_be_bytes(Root::right_padding_from(b"v1.2.0").0)]
-    } else if data == view::operator_call(id) && (1..=LAST_OPERATOR).contains(&id) {
+    } else if data == view::operator_call(id) && (1..=history.last_operator).contains(&id) {
         let (owner, count) =
-            (Address::repeat_byte(0xee).into_word(), counts.get(&id).copied().unwrap_or_default());
+            (Address::repeat_byte(0xee).into_word(), history.counts.get(&id).copied().unwrap_or_default());
         [vec![owner.into()], [0, count, 0, 0, 1].map(U256::from).into()].concat()
+    } else if history.registered.contains(&data) {
+        vec![U256::ONE]
+    } else if data == accounting::validator_limit_call() || is_about_a_balance(&data) {
+        vec![U256::from(u32::MAX)]
+    } else if data == accounting::declared_fee_call(id) {
+        vec![U256::ZERO; 4]
     } else {
         vec![U256::ZERO; 6]
     };
@@ -110,4 +121,9 @@ fn call(counts: &BTreeMap<u64, u64>, call: &Value) -> String {
         "\"{}\"",
         hex::encode_prefixed(words.iter().flat_map(U256::to_be_bytes::<32>).collect::<Vec<_>>())
     )
+}
+
+fn is_about_a_balance(data: &[u8]) -> bool {
+    let any = ClusterRef { operator_ids: Vec::new(), cluster: Cluster::NEW };
+    data.first_chunk::<4>() == Books::Current.balance_call(Address::ZERO, &any).first_chunk()
 }

@@ -1,9 +1,9 @@
-//! The chain of this benchmark.
+//! The chain of this benchmark, and of `commands`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use anyhow::{Context, Result};
-use contracts_abi::RegistryEvent;
+use contracts_abi::{RegistryEvent, view};
 use rayon::prelude::*;
 use types::receipts::ReceiptTrie;
 use types::{Address, Root};
@@ -13,12 +13,23 @@ use crate::commands::registry::chain::{self, Chain, OPERATORS, Shape};
 use crate::commands::registry::corpus::Registration;
 use crate::commands::support::unix_seconds;
 
-pub const LAST_OPERATOR: u64 = 2_000;
 /// Blocks that a pruned client has.
 pub const KEPT: u64 = 1_000;
 
+/// What a chain has beside the cluster.
+pub struct Others {
+    pub strangers: Vec<Registration>,
+    /// The highest id.
+    pub last_operator: u64,
+    /// Of ten blocks, so many are full of other contracts' logs.
+    pub full: u64,
+}
+
 pub struct History {
     pub chain: Chain,
+    pub last_operator: u64,
+    /// The calls of `getValidator` that ask for the cluster's validators.
+    pub registered: HashSet<Vec<u8>>,
     /// The validators of each operator.
     pub counts: BTreeMap<u64, u64>,
     /// The receipts roots of the blocks with events: no node is to wait while one is worked out.
@@ -31,28 +42,32 @@ impl History {
     /// Each of the cluster's validators has a block of its own, which makes for the most proofs; each
     /// stranger has one for all of his. The last stranger comes after every checkpoint, and nothing else is
     /// in the blocks that a pruned client has.
-    pub fn new(cluster: &mut Cluster, strangers: &[Registration]) -> Result<Self> {
+    ///
+    /// `committees` are the operators of each of the cluster's validators.
+    pub fn new(cluster: &mut Cluster, committees: &[[u64; 4]], others: &Others) -> Result<Self> {
+        let Others { ref strangers, last_operator, full } = *others;
         let tuple =
             |validator_count| contracts_abi::Cluster { validator_count, ..contracts_abi::Cluster::NEW };
-        let own = u32::try_from(cluster.validators.len())?;
-        let mut counts = BTreeMap::from(OPERATORS.map(|id| (id, u64::from(own))));
+        let mut counts = BTreeMap::<u64, u64>::new();
+        committees.iter().flatten().for_each(|id| *counts.entry(*id).or_default() += 1);
+        let mut sizes = BTreeMap::<[u64; 4], u32>::new();
+        committees.iter().for_each(|ids| *sizes.entry(*ids).or_default() += 1);
         let mut logs = std::mem::take(&mut cluster.logs).into_iter();
         let mut operators: Vec<_> = logs.by_ref().take(OPERATORS.len()).collect();
-        operators.extend((5..=LAST_OPERATOR).map(|id| chain::operator(id, &format!("{id:0612}"))));
+        operators.extend((5..=last_operator).map(|id| chain::operator(id, &format!("{id:0612}"))));
         let mut blocks = vec![operators];
         blocks.extend(logs.map(|log| vec![log]));
-        let last_own = [
-            // The cluster's own events do not count its validators.
-            RegistryEvent::ClusterReactivated {
-                owner: OWNER,
-                operator_ids: OPERATORS.into(),
-                cluster: tuple(own),
-            },
-            RegistryEvent::FeeRecipientAddressUpdated { owner: OWNER, recipient: Address::repeat_byte(0xfe) },
-        ];
-        blocks.push(last_own.iter().map(chain::log).collect());
+        // The cluster's own events do not count its validators.
+        let counted = sizes.into_iter().map(|(ids, size)| RegistryEvent::ClusterReactivated {
+            owner: OWNER,
+            operator_ids: ids.into(),
+            cluster: tuple(size),
+        });
+        let recipient = Address::repeat_byte(0xfe);
+        let last_own = counted.chain([RegistryEvent::FeeRecipientAddressUpdated { owner: OWNER, recipient }]);
+        blocks.push(last_own.map(|event| chain::log(&event)).collect());
         for (number, of_owner) in (0..).zip(strangers.chunk_by(|a, b| a.owner() == b.owner())) {
-            let operators = [0, 1, 2, 3].map(|place| 5 + (3 * number) % (LAST_OPERATOR - 7) + place);
+            let operators = [0, 1, 2, 3].map(|place| 5 + (3 * number) % (last_operator - 7) + place);
             let added = |(count, one): (u32, &Registration)| {
                 operators.iter().for_each(|id| *counts.entry(*id).or_default() += 1);
                 // Of four shares nobody here opens any.
@@ -74,13 +89,12 @@ impl History {
         let head = last + KEPT + 100;
         events.insert(head - 50, late);
         let with_events: Vec<u64> = events.keys().copied().collect();
-        // A small run is for finding faults, with a build that is slow to read full blocks.
-        let full = if strangers.len() < 10_000 { 1 } else { 6 };
         let chain = Chain::of(Shape { first: 1, head, full, grows: true }, events, unix_seconds()?);
         let root = |block| ReceiptTrie::new(&chain.receipts(block)).root();
         let roots = with_events.into_par_iter().map(|block| (block, root(block))).collect();
         let other_roots = (head..head + 10).map(|block| (block % 10, root(block))).collect();
-        Ok(Self { chain, counts, roots, other_roots })
+        let registered = cluster.validators.iter().map(|key| view::validator_call(OWNER, &key.0)).collect();
+        Ok(Self { chain, last_operator, registered, counts, roots, other_roots })
     }
 
     pub fn receipts_root(&self, block: u64) -> Root {

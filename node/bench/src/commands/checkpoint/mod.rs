@@ -10,8 +10,8 @@
 //! The wait that safety demands lasts from the moment the node is ready, with every share proven, until the
 //! next epoch: a share with no signing history signs nothing in the epoch in which it is armed.
 
-mod client;
-mod history;
+pub mod client;
+pub mod history;
 
 use std::fs;
 use std::io::Write;
@@ -31,17 +31,21 @@ use tokio::time::sleep;
 use types::{NetworkRules, Slot, SsvFork};
 use url::Url;
 
-use self::history::{History, KEPT};
+use self::history::{History, KEPT, Others};
 use super::committee::beacon_chain::{BeaconChain, SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
 use super::committee::beacon_node::World;
 use super::committee::cluster::Cluster;
 use super::committee::node::{Node, Site, network_text};
+use super::registry::chain::OPERATORS;
 use super::registry::corpus;
 use super::support::{count_argument, unix_seconds};
 
 const VALIDATORS: usize = 130_000;
 /// Beside those: the measured operator's.
 const OWN: usize = 1_000;
+const LAST_OPERATOR: u64 = 2_000;
+/// What the execution client takes for each.
+const REQUEST: Duration = Duration::from_millis(30);
 /// From the start of the first two nodes to the next epoch. A slower run is right too, and takes an epoch
 /// longer.
 const SLOTS_TO_THE_EPOCH: u64 = 20;
@@ -67,7 +71,11 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let count = count_argument(VALIDATORS)?;
     // A validator attests in each slot.
     let mut cluster = Cluster::new((count / 10).clamp(usize::try_from(SLOTS_PER_EPOCH)?, OWN))?;
-    let history = Arc::new(History::new(&mut cluster, &corpus::open(count)?)?);
+    let committees = vec![OPERATORS; cluster.validators.len()];
+    // A small run is for finding faults, with a build that is slow to read full blocks.
+    let full = if count < 10_000 { 1 } else { 6 };
+    let others = Others { strangers: corpus::open(count)?, last_operator: LAST_OPERATOR, full };
+    let history = Arc::new(History::new(&mut cluster, &committees, &others)?);
     let mut signature = SignatureTimer::new()?;
     signature.sample(2_000);
     let Measured { seconds, peak_mib, differs } =
@@ -82,9 +90,9 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
 
 async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) -> Result<Measured> {
     let folder = tempfile::tempdir()?;
-    let mut site = Site::new(folder.path(), client::serve(Arc::clone(&history), KEPT).await?)?;
+    let mut site = Site::new(folder.path(), client::serve(Arc::clone(&history), KEPT, REQUEST).await?)?;
     site.write_network()?;
-    let (whole, digest) = write_file(&site, client::serve(history, u64::MAX).await?, out).await?;
+    let (whole, digest) = write_file(&site, client::serve(history, u64::MAX, REQUEST).await?, out).await?;
 
     let now = Slot(1_001 * SLOTS_PER_EPOCH - SLOTS_TO_THE_EPOCH);
     let (own, known) = (cluster.validators.len(), whole.set().validators().len());

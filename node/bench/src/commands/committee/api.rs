@@ -71,7 +71,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
 }
 
 /// Every route; those about slots span so many, up to `last`.
-fn paths(last: u64, slots: u64) -> Vec<String> {
+pub fn paths(last: u64, slots: u64) -> Vec<String> {
     let first = last + 1 - slots;
     let spans = [
         format!("/v1/duties?from_slot={first}&to_slot={last}"),

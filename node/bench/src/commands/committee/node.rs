@@ -32,6 +32,8 @@ pub struct Site {
     pub slot_seconds: u64,
     /// Of the nodes that are started from now on, as `nice` takes it.
     pub niceness: u8,
+    /// Whether they register their validators with builders.
+    pub has_builder: bool,
     /// Further sections of their configuration.
     pub settings: String,
 }
@@ -59,15 +61,21 @@ fn network_text_at(fork: SsvFork, seconds: u64) -> String {
 impl Site {
     /// For the `capstan` of this build, before Boole.
     pub fn new(folder: &Path, execution: Url) -> Result<Self> {
-        Ok(Self {
-            program: capstan()?,
+        Ok(Self::of(capstan()?, folder, execution))
+    }
+
+    /// The same for another program.
+    pub fn of(program: PathBuf, folder: &Path, execution: Url) -> Self {
+        Self {
+            program,
             folder: folder.to_owned(),
             execution,
             fork: SsvFork::Alan,
             slot_seconds: SECONDS_PER_SLOT,
             niceness: 0,
+            has_builder: true,
             settings: String::new(),
-        })
+        }
     }
 
     /// Writes the description of the network.
@@ -77,6 +85,22 @@ impl Site {
 
     fn network(&self) -> PathBuf {
         self.folder.join("network.toml")
+    }
+
+    /// Runs the node that is configured in the folder of this name.
+    pub fn launch(&self, name: &str) -> Result<Process> {
+        let folder = self.folder.join(name);
+        let log = fs::File::create(folder.join("log"))?;
+        let process = Command::new("nice")
+            .args(["-n", &self.niceness.to_string()])
+            .arg(&self.program)
+            .args(["run", "--config", "capstan.toml"])
+            .current_dir(&folder)
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log)
+            .spawn()?;
+        Ok(Process(process))
     }
 
     /// What a command answers.
@@ -143,28 +167,29 @@ impl Node {
             "data_dir = \"data\"\n[network]\nfile = \"../network.toml\"\n[execution]\nurls = [\"{}\"]\n[beacon]\nurls = [\"{beacon}\"]\n\
              [operator]\nkey_file = \"operator.pem\"\n[p2p]\nkey_file = \"network.key\"\nlisten = \"{HOST}\"\ntcp_port = {port}\n\
              udp_port = {port}\nexternal_address = \"{HOST}\"\nbootnodes = {others:?}\n[api]\nlisten = \"{HOST}\"\nport = {api}\n\
-             [proposals]\nbuilder = true\n",
-            site.execution
+             [proposals]\nbuilder = {}\n",
+            site.execution, site.has_builder
         );
         fs::write(folder.join("capstan.toml"), config + &site.settings)?;
-        let log = fs::File::create(folder.join("log"))?;
-        let process = Command::new("nice")
-            .args(["-n", &site.niceness.to_string()])
-            .arg(&site.program)
-            .args(["run", "--config", "capstan.toml"])
-            .current_dir(&folder)
-            .stdin(Stdio::null())
-            .stdout(log.try_clone()?)
-            .stderr(log)
-            .spawn()?;
+        let process = site.launch(name)?;
         let record = shown["enr"].as_str().context("a node without a record")?.to_owned();
         let peer_id = shown["peer_id"].as_str().context("a node without a peer id")?.to_owned();
         let api = format!("http://{HOST}:{api}").parse()?;
-        Ok(Self { process: Process(process), api, record, peer_id, port })
+        Ok(Self { process, api, record, peer_id, port })
     }
 
     pub fn pid(&self) -> u32 {
         self.process.0.id()
+    }
+
+    /// Sends a signal, as `kill` takes it, and waits for the end.
+    pub fn stop(&mut self, signal: &str) -> Result<()> {
+        ensure!(
+            Command::new("kill").args([signal, &self.pid().to_string()]).status()?.success(),
+            "kill failed"
+        );
+        self.process.0.wait()?;
+        Ok(())
     }
 
     /// What its interface answers.
