@@ -30,8 +30,8 @@ jobs:
     container:
       # Debian 13 has the Node.js and the Python that the scripts need.
       image: rust:1.95.0-trixie
-      # Tests start processes that outlive their parents, and trace others.
-      options: --init --cap-add SYS_PTRACE
+      # Tests start processes that outlive their parents, trace others, and mount an /etc of their own.
+      options: --init --cap-add SYS_PTRACE --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     env:
       CARGO_INCREMENTAL: 0
     steps:
