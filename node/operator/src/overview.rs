@@ -181,10 +181,10 @@ impl Overview {
         // Readiness requires fetched duties only for clusters that already attest. Otherwise anyone could
         // keep this node unready by registering a new validator in every block.
         let ranks = self.priority_table();
-        let asked = self.statuses.own_indices(&directory, |validator| {
-            validator.attests_in(epoch)
-                && ranks.validator_priority(&directory, &validator.public_key) == PriorityTier::Established
-        });
+        let established = directory
+            .operated_validators()
+            .filter(|own| ranks.cluster_priority((own.committee, own.owner)) == PriorityTier::Established);
+        let asked = self.statuses.indices_of(established, |validator| validator.attests_in(epoch));
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown_status_count(&directory, epoch));

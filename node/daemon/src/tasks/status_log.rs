@@ -9,7 +9,7 @@ use common::time::unix_millis;
 use health::committee::State;
 use health::{Cause, Code, Fault, Report, Urgency};
 use journal::{DutyRole, Outcome};
-use operator::{RoleInclusion, UpcomingDuties};
+use operator::{RoleInclusion, Status, UpcomingDuties};
 use tokio::task::spawn_blocking;
 use tracing::field::display;
 use types::Slot;
@@ -76,7 +76,8 @@ fn until_summary(known: &Known) -> Duration {
 
 impl StatusLog {
     fn check(&mut self, node: &RunningNode) {
-        let report = node.report();
+        let status = node.conductor();
+        let report = node.judge_reasons(node.reasons(node.known.load_full().as_deref(), status.as_ref()));
         if report.has(Code::Stopping) {
             return;
         }
@@ -86,7 +87,7 @@ impl StatusLog {
         let now = known.clock.slot();
         let slot = if summary_millis(&known, now) <= unix_millis() { now } else { now.saturating_sub(1) };
         if self.counted.replace(slot).is_some_and(|counted| counted != slot) {
-            self.count(node, &known, slot, &report);
+            self.count(node, &known, slot, &report, &status.unwrap_or_default());
         }
     }
 
@@ -129,14 +130,14 @@ impl StatusLog {
     }
 
     /// Counts the attestations of `slot`, and logs a summary if one is due.
-    fn count(&mut self, node: &RunningNode, known: &Known, slot: Slot, report: &Report) {
+    fn count(&mut self, node: &RunningNode, known: &Known, slot: Slot, report: &Report, status: &Status) {
         let overview = node.overview.load_full();
         let records = overview.as_ref().and_then(|overview| overview.duties(slot).ok()).unwrap_or_default();
         for record in records.iter().filter(|record| record.role == DutyRole::Attester) {
             self.attested.0 += usize::from(record.outcome == Outcome::Submitted);
             self.attested.1 += 1;
         }
-        let (status, rules) = (node.conductor().unwrap_or_default(), &known.clock.rules().network);
+        let rules = &known.clock.rules().network;
         self.log_inclusion(&status.inclusion);
         // An observer learns how a duty ended only in a later slot.
         let is_observer = known.selection.is_observer();

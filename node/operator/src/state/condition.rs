@@ -221,8 +221,7 @@ pub(crate) fn own_validator_conditions(
     stopped: &HashSet<PublicKeyBytes>,
 ) -> Vec<AssignedValidator> {
     let known = statuses.snapshot();
-    let entry = |public_key: PublicKeyBytes, committee, cause| {
-        let known = known.get(&public_key);
+    let entry = |public_key: PublicKeyBytes, known: Option<&Validator>, committee, cause| {
         let slashed = known.is_some_and(|known| {
             ConditionCause::from_status(*known) == ConditionCause::Left { slashed: true }
         });
@@ -230,23 +229,23 @@ pub(crate) fn own_validator_conditions(
         AssignedValidator { public_key, index, committee, cause, slashed, observed: None }
     };
     let usable = directory.own_validators().map(|own| {
+        let status = known.get(&own.public_key);
         let cause = if stopped.contains(&own.share) {
             ConditionCause::Unusable(UnusableShare::Stopped)
         } else if own.liquidated {
             ConditionCause::Liquidated
         } else {
-            match known.get(&own.public_key) {
+            match status {
                 Some(known) => ConditionCause::from_status(*known),
                 None if statuses.is_not_on_chain(&own.public_key) => ConditionCause::UnknownToTheChain,
                 None => ConditionCause::NotAsked,
             }
         };
-        entry(own.public_key, own.committee, cause)
+        entry(own.public_key, status, own.committee, cause)
     });
-    let unusable = directory
-        .unusable
-        .iter()
-        .map(|(key, (committee, why))| entry(*key, *committee, ConditionCause::Unusable(*why)));
+    let unusable = directory.unusable.iter().map(|(key, (committee, why))| {
+        entry(*key, known.get(key), *committee, ConditionCause::Unusable(*why))
+    });
     let mut all: Vec<_> = usable.chain(unusable).collect();
     all.sort_unstable_by_key(|one| one.public_key);
     all

@@ -9,7 +9,7 @@ use beacon::Validator;
 use registry::SharedMap;
 use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
-use crate::state::directory::RegistrySnapshot;
+use crate::state::directory::{OwnValidator, RegistrySnapshot};
 
 /// Maximum number of validators in one batch of status requests. The statuses are stored after each batch.
 /// The beacon API client splits a batch into smaller HTTP requests.
@@ -161,8 +161,17 @@ impl ValidatorStatuses {
         directory: &RegistrySnapshot,
         takes_part: impl Fn(&Validator) -> bool,
     ) -> BTreeSet<ValidatorIndex> {
+        self.indices_of(directory.operated_validators(), takes_part)
+    }
+
+    /// Returns the indices of those of `validators` whose status satisfies `takes_part`.
+    pub(crate) fn indices_of<'a>(
+        &self,
+        validators: impl Iterator<Item = &'a Arc<OwnValidator>>,
+        takes_part: impl Fn(&Validator) -> bool,
+    ) -> BTreeSet<ValidatorIndex> {
         let known = self.snapshot();
-        let own = directory.operated_validators().filter_map(|own| known.get(&own.public_key));
+        let own = validators.filter_map(|own| known.get(&own.public_key));
         own.filter(|validator| takes_part(validator)).map(|validator| validator.index).collect()
     }
 

@@ -20,8 +20,24 @@ pub enum ParseBytesError {
 macro_rules! byte_id {
     ($(#[$meta:meta])* $name:ident, $len:literal) => {
         $(#[$meta])*
-        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+        #[derive(Clone, Copy, PartialEq, Eq, Hash)]
         pub struct $name(pub [u8; $len]);
+
+        /// The order of the bytes. The first word nearly always decides, without a call of `memcmp`.
+        impl Ord for $name {
+            #[inline]
+            fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+                let first_word = |id: &Self| id.0.first_chunk().copied().map(u64::from_be_bytes);
+                first_word(self).cmp(&first_word(other)).then_with(|| self.0.cmp(&other.0))
+            }
+        }
+
+        impl PartialOrd for $name {
+            #[inline]
+            fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+                Some(self.cmp(other))
+            }
+        }
 
         impl $name {
             /// Length in bytes.
@@ -170,6 +186,18 @@ byte_id! {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn ids_are_ordered_as_their_bytes() {
+        let key = |(place, byte)| std::array::from_fn(|at| if at == place { byte } else { 7 });
+        let keys: [[u8; 48]; 6] = [(0, 9), (0, 1), (7, 9), (7, 1), (8, 9), (47, 1)].map(key);
+        for one in keys {
+            for other in keys {
+                assert_eq!(PublicKeyBytes(one).cmp(&PublicKeyBytes(other)), one.cmp(&other));
+            }
+        }
+        assert!(DomainType([0, 0, 1, 9]) < DomainType([0, 0, 2, 0]));
+    }
 
     #[test]
     fn hex_is_read_with_and_without_prefix_and_written_with_it() {
