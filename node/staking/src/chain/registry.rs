@@ -310,7 +310,8 @@ impl Registry {
         if coverage.as_ref().is_some_and(|coverage| coverage.first > first) {
             return Err(ChainError::Pruned { block: first });
         }
-        let latest = self.rpc.block_number().await?;
+        let mut latest = self.rpc.block_number().await?;
+        let query = Query { contract: self.address, topics: topics.clone() };
         let total = latest.saturating_sub(first);
         let (mut logs, placed) = (BTreeMap::new(), |log: ContractLog| (log.place(), log));
         if let Some(coverage) = &coverage {
@@ -319,8 +320,7 @@ impl Registry {
                 logs.extend(listed.into_iter().filter_map(&keep).map(placed));
                 read(done);
             };
-            self.each_log(coverage, &Query { contract: self.address, topics: topics.clone() }, latest, take)
-                .await?;
+            self.each_log(coverage, &query, latest, take).await?;
         }
         let mut verified = None;
         if proof != Proof::None {
@@ -352,6 +352,13 @@ impl Registry {
             }
             logs.extend(found.logs.into_iter().map(placed));
             verified = found.end;
+            // The time ran out on old blocks. Meanwhile a new one may have changed a cluster or the nonce.
+            if coverage.is_some() && verified.is_none_or(|end| end.number < latest) {
+                let next = latest.saturating_add(1);
+                latest = self.rpc.block_number().await?.max(latest);
+                let take = |_, listed: Vec<_>| logs.extend(listed.into_iter().filter_map(&keep).map(placed));
+                self.rpc.each_log(&query, next..=latest, take).await?;
+            }
         }
         let checked_to = verified.map(|end| end.number);
         let next = checked_to.map_or(first, |block| block.saturating_add(1));

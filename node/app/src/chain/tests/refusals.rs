@@ -209,3 +209,24 @@ async fn an_operator_that_nodes_ignore_gets_no_shares() {
         assert!(matches!(found, Err(ChainError::IgnoredOperator { .. })), "{proof:?}");
     }
 }
+
+/// The contract accepts a nonce that is too low, and operators then ignore the validator.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_registration_that_comes_while_old_blocks_are_checked_is_counted() {
+    use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    let mut world = World::with_operators(4).await;
+    world.keystore("1.json", 1);
+    world.split(&["1.json"], &[1, 2, 3, 4], "keyshares.json").await.unwrap();
+    let owner = world.split_args(&["1.json"], &[1, 2, 3, 4], "unused").owner;
+    let before = world.rpc().await.block_number().await.unwrap();
+    world.register("keyshares.json").await.unwrap();
+    let is_listed = AtomicBool::new(false);
+    let hide_until_listed = move |method: &str, params: &mut serde_json::Value| {
+        is_listed.fetch_or(params.to_string().contains(&owner.into_word().to_string()), SeqCst);
+        (method == "eth_blockNumber" && !is_listed.load(SeqCst)).then(|| format!("{before:#x}").into())
+    };
+    world.url = proxy::before(world.anvil.rpc, hide_until_listed).0;
+    let proof = Proof::Within(std::time::Duration::ZERO);
+    let history = History::read(&world.registry().await, owner, &[], proof).await.unwrap();
+    assert_eq!(history.next_nonce(), 1);
+}
