@@ -40,7 +40,7 @@ impl ChainArgs {
     /// Says which configuration a transaction is made by, if the command line does not.
     pub(crate) fn tell_default(&self, out: Output) -> anyhow::Result<()> {
         if let Some(file) = self.default_file()? {
-            out.note(format_args!("using {}", file.display()));
+            out.note(format_args!("using {}, network {}", file.display(), self.rules()?.name));
         }
         Ok(())
     }

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use clap::Args;
 use clap::builder::{ArgPredicate, PathBufValueParser, TypedValueParser};
-use daemon::config::{Flag, Key, Layers, Loaded, NodeConfig, load, load_partial, path_argument};
+use common::text;
+use daemon::config::{Flag, Key, Layers, Loaded, MAX_FILE, NodeConfig, load, load_partial, path_argument};
 use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::describe::{Description, Setting};
@@ -16,6 +17,8 @@ use store::DatabaseFile;
 
 /// Where the Debian package's unit reads its configuration.
 pub(super) const PACKAGE_CONFIG: &str = "/etc/capstan/capstan.toml";
+/// What `init` writes on a machine without the package.
+const LOCAL_CONFIG: &str = "capstan.toml";
 /// The data directory of the package and the image.
 pub(super) const PACKAGE_DATA: &str = "/var/lib/capstan";
 
@@ -33,7 +36,7 @@ const SELECTING_VARIABLES: [&str; 7] = [
 /// The file that `init` writes without `--config`.
 pub(super) fn usual_config() -> &'static str {
     let has_package = Path::new(PACKAGE_CONFIG).parent().is_some_and(Path::is_dir);
-    if has_package { PACKAGE_CONFIG } else { "capstan.toml" }
+    if has_package { PACKAGE_CONFIG } else { LOCAL_CONFIG }
 }
 
 /// The configuration of a command without `--config`: the file that `init` wrote, if it can be read.
@@ -48,7 +51,15 @@ pub(crate) fn default_config() -> Option<&'static str> {
         !is_of_file && SELECTING_VARIABLES.iter().any(|start| name.as_bytes().starts_with(start.as_bytes()))
     };
     let is_readable = Path::new(file).is_file() && File::open(file).is_ok();
-    (is_readable && !std::env::vars_os().any(selects)).then_some(file)
+    (is_readable && !is_ambiguous() && !std::env::vars_os().any(selects)).then_some(file)
+}
+
+/// Whether the current directory has the configuration of another node than the package's. A guess could
+/// stop the wrong node, or send a transaction to the wrong network.
+fn is_ambiguous() -> bool {
+    let read = |file: &str| text::read(Path::new(file), MAX_FILE).ok();
+    let is_second = usual_config() == PACKAGE_CONFIG && Path::new(LOCAL_CONFIG).is_file();
+    is_second && Path::new(PACKAGE_CONFIG).is_file() && read(LOCAL_CONFIG) != read(PACKAGE_CONFIG)
 }
 
 /// Says that no node is selected, and which `flags` would select one.
@@ -58,6 +69,7 @@ pub(crate) fn no_node(flags: &str) -> String {
         Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
             format!("cannot read {file}: run this as the node's user, or pass {flags}")
         }
+        Ok(_) if is_ambiguous() => format!("two configurations, {file} and ./{LOCAL_CONFIG}: pass {flags}"),
         Ok(_) | Err(_) => format!("no node specified: pass {flags}"),
     }
 }

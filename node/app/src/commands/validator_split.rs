@@ -155,6 +155,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     }
     let password = Arc::new(password::from_file(&args.password_file, out)?);
     let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();
+    args.chain.tell_default(out)?;
     let Shares { keyshares, registrations_before, unchecked_blocks, .. } =
         args.chain.staking(out).await?.split(&split, keys).await?;
     let (items, owner) = (keyshares.shares, args.owner);

@@ -246,6 +246,7 @@ const PACKAGE: &str = "mkdir /etc/capstan && echo 'of_the_package = 1' > /etc/ca
 #[test]
 fn every_command_finds_the_file_that_init_wrote() {
     let place = place();
+    std::fs::remove_file(place.path("capstan.toml")).unwrap();
     let mut faults = Vec::new();
     let has_config = |leaf: &Leaf| leaf.command.get_arguments().any(|arg| arg.get_id() == "config");
     // These refuse another sample first. `report` puts the refusal into the report.
@@ -277,6 +278,10 @@ fn a_node_that_is_selected_otherwise_does_not_get_that_file() {
     assert!(said("true", "status", &[]).contains("of_the_directory"));
     assert!(said(PACKAGE, "doctor --config capstan.toml", &[]).contains("of_the_directory"));
     assert!(!said("mkdir /etc/capstan", "doctor", &[]).contains("of_the_"));
+    assert!(said(PACKAGE, "drain", &[]).contains("two configurations"));
+    assert!(!said(PACKAGE, "operators", &[]).contains("of_the_"));
+    assert!(said("mkdir /etc/capstan && cp capstan.toml /etc/capstan", "drain", &[]).contains("of_the_"));
+    std::fs::remove_file(place.path("capstan.toml")).unwrap();
     for variable in [("CAPSTAN__LOG__LEVEL", "debug"), ("CAPSTAN__DATA_DIR", "/var/lib/capstan")] {
         assert!(said(PACKAGE, "doctor", &[variable]).contains("of_the_package"), "{variable:?}");
     }

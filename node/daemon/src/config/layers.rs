@@ -19,7 +19,7 @@ use super::{doubts, observer, paths};
 use crate::errors::{self, usage};
 
 /// Maximum configuration file size, in bytes.
-const MAX_FILE: u64 = 1024 * 1024;
+pub const MAX_FILE: u64 = 1024 * 1024;
 /// Replaces non-UTF-8 bytes in an environment variable. No real variable can contain it.
 const NOT_UTF8: &str = "\0";
 

@@ -40,7 +40,7 @@ pub use self::standby::StandbySection;
 pub use doubts::PUT_BACK;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
-pub use layers::{Flag, Layers, Loaded, load, load_partial};
+pub use layers::{Flag, Layers, Loaded, MAX_FILE, load, load_partial};
 pub use observer::{Observed, ObserverSection};
 pub use paths::path_argument;
 pub use relations::MAX_GRAFFITI;
