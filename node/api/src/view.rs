@@ -43,8 +43,8 @@ pub trait NodeView: Send + Sync + 'static {
     /// The validators of this operator.
     fn validators(&self) -> Vec<Validator>;
 
-    /// The first `count` of [`Self::validators`] whose keys sort after `after`, in any order, and the number of
-    /// all. `None` if the view can only describe them all, which is too much for each of many pages.
+    /// The first `count` of [`Self::validators`] whose keys sort after `after`, in any order, and the number
+    /// of all. `None` if the view can only describe them all, which is too much for each of many pages.
     fn validators_after(
         &self,
         _after: Option<PublicKeyBytes>,

@@ -295,8 +295,8 @@ pub(crate) fn read_json_line<T: DeserializeOwned>(file: &mut BufReader<File>) ->
     Ok(serde_json::from_slice(&read_line(file)?)?)
 }
 
-/// Reads each cluster's rows of validators. If `only` has indices, the rows that begin with another are passed
-/// over undecoded.
+/// Reads each cluster's rows of validators. If `only` has indices, the rows that begin with another are
+/// passed over undecoded.
 pub(crate) fn read_rows<R: DeserializeOwned>(
     file: &mut BufReader<File>,
     only: &[u64],

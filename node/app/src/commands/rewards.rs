@@ -235,7 +235,8 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> a
     }
 }
 
-/// About where `range` begins, by the times in a part of its answer. `None` if it begins with the first record.
+/// About where `range` begins, by the times in a part of its answer. `None` if it begins with the first
+/// record.
 fn first_epoch(range: &Range, part: &Rewards) -> Option<u64> {
     let Some(day) = range.from_day else { return range.from_epoch };
     let (first, last) = part.span()?;

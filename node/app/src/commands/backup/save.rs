@@ -274,8 +274,8 @@ fn add_journal(
     Ok(true)
 }
 
-/// Adds the verified copy of a database in `work`, and returns it. A node can do without these databases, so a
-/// damaged one is only skipped.
+/// Adds the verified copy of a database in `work`, and returns it. A node can do without these databases, so
+/// a damaged one is only skipped.
 fn add_database<T: Table + Ord>(
     writer: &mut Writer<impl Write>,
     copy: Result<SledFile<T>, StoreError>,
