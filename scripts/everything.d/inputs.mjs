@@ -16,7 +16,7 @@ import path from "node:path";
 /** @typedef {Map<string, Buffer>} Sources by path in the repository */
 
 /** Checks write these. */
-export const RECORDS = ["scripts/results.tsv", "node/bench/figures.tsv"];
+export const RECORDS = ["scripts/results.tsv", "node/tools/bench/figures.tsv"];
 const EVERY_BUILD = ["Cargo.toml", "Cargo.lock", "rust-toolchain.toml"];
 const TEST = /\/tests?(\/|\.rs$)/;
 

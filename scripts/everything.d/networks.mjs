@@ -24,7 +24,7 @@ const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "UPGRADING.md", "SWITCHIN
  */
 const EXTRAS = {
   causes: { option: "--browser", reads: ["deploy/alerts.yml", "scripts/page.d", ...SIGNER_PAGES] },
-  clients: { reads: ["node/test-support/habits"] },
+  clients: { reads: ["node/tools/test-support/habits"] },
   events: { reads: ["deploy/manual/EVENTS.md", "deploy/manual/WEBHOOKS.md"] },
   geth: { option: "--geth" },
   "go-and-back": { reads: ["deploy/manual/SWITCHING.md"] },
@@ -32,7 +32,7 @@ const EXTRAS = {
   income: { option: "--geth" },
   manual: { reads: readdirSync(path.join(repository, "deploy/manual")).map((page) => `deploy/manual/${page}`) },
   newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
-  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/app/tests/released/data"] },
+  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/interfaces/app/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },

@@ -98,17 +98,17 @@ const PACKAGES = ".everything/packages";
 const bench = (words, minutes, crates = ["app", "bench"]) =>
   script(`bench-${words.replace(/ -*/g, "-")}`, minutes, `scripts/bench ${words}`, {
     crates,
-    paths: [...PACKAGING, "node/bench"],
+    paths: [...PACKAGING, "node/tools/bench"],
     setup: setup("--bench"),
     build: ["scripts/package.d/build", "-p", "bench", "--bins"],
     // Any other reason for not measuring is a failure.
     declines: /^not measured: (a signature takes|.*disk syncs cannot be counted)/,
   });
 
-/** It compiles these sources without depending on their crates: see node/simulator/build.rs. */
+/** It compiles these sources without depending on their crates: see node/tools/simulator/build.rs. */
 const SIMULATOR = {
   crates: ["simulator"],
-  paths: ["qbft/src", "duty/src", "vault/src", "operator/src", "beacon/src/belief.rs", "beacon/src/belief", "beacon/src/node/sightings.rs", "registry/src/state/word.rs", "registry/src/state/receipts.rs", "daemon/src/tasks/takeover.rs"].map((file) => `node/${file}`),
+  paths: ["rules/qbft/src", "rules/duty/src", "services/vault/src", "orchestration/operator/src", "services/beacon/src/belief.rs", "services/beacon/src/belief", "services/beacon/src/node/sightings.rs", "services/registry/src/state/word.rs", "services/registry/src/state/receipts.rs", "interfaces/daemon/src/tasks/takeover.rs"].map((file) => `node/${file}`),
   build: ["cargo", "build", "--locked", "--workspace", "--bin", "simulate"],
 };
 const SEEDS = 25_000;
@@ -191,11 +191,11 @@ const SLICES = {
   ...Object.fromEntries([1, 2, 3, 4].map(seeds).map((step) => [step.name, [step]])),
   laws: [script("laws", 28, "scripts/simulate --laws 0..2500", { ...SIMULATOR, closing: /^\d+ violations$/ })],
   "second-signer": [script("second-signer", 15, "scripts/simulate --seeds 1000000000..1000012500 --keep-going --fixtures .everything", { ...SIMULATOR, closing: /^\d+ violations$/ })],
-  searches: [script("defects", 20, "scripts/simulate --defects", SIMULATOR), script("models", 14, "scripts/models", { tested: ["models"], paths: ["node/duty/tests/common"] })],
+  searches: [script("defects", 20, "scripts/simulate --defects", SIMULATOR), script("models", 14, "scripts/models", { tested: ["models"], paths: ["node/rules/duty/tests/common"] })],
   mutants: [script("mutants", 30, "scripts/mutants", { tested: ["qbft", "vault", "duty", "operator"] })],
   inputs: [
     script("properties", 23, "scripts/properties", { tested: ["types", "duty", "testkit"] }),
-    script("fuzz", 12, "scripts/fuzz", { crates: ["fuzz"], paths: ["node/qbft/tests/committee", "node/duty/tests", "node/dkg/src/tests/fixtures"] }),
+    script("fuzz", 12, "scripts/fuzz", { crates: ["fuzz"], paths: ["node/rules/qbft/tests/committee", "node/rules/duty/tests", "node/rules/dkg/src/tests/fixtures"] }),
   ],
   "bench-parts": [bench("bls", 2), bench("validation", 4), bench("flood", 4), bench("registry", 6), bench("signer", 3), bench("first-start", 8)],
   "bench-duties": [bench("committee", 16), bench("burst", 6), bench("api", 10)],

@@ -13,6 +13,7 @@ import { chooser, withSwitches } from "./switches.mjs";
  *
  * @typedef {object} Site
  * @property {string} crate
+ * @property {string} folder of the crate, within the copy
  * @property {string} tree the copy
  * @property {string} target
  * @property {(file: string) => string} textOf as it is without mutants
@@ -30,9 +31,9 @@ const written = (span) => (span.expansion ? written(span.expansion.span) : span)
  * @param {Site} site
  * @param {Map<string, string>} changes
  */
-export function build({ crate, tree, target, textOf }, changes) {
+export function build({ crate, folder, tree, target, textOf }, changes) {
   // A lint must not spare the tests a mutant.
-  const root = `node/${crate}/src/lib.rs`;
+  const root = `${folder}/src/lib.rs`;
   const files = new Map([...changes, [root, `#![allow(unused, unconditional_panic, arithmetic_overflow)] ${(changes.get(root) ?? textOf(root)).replace(/^#!\[deny\(.*/gm, "")}`]]);
   for (const [file, text] of files) update(path.join(tree, file), Buffer.from(text));
   const words = ["test", "--locked", "--no-run", "--tests", "-p", crate, "-p", "feature-set", "--message-format", "json", "--config", `profile.dev.package.${crate}.opt-level=0`];
@@ -64,7 +65,7 @@ export function build({ crate, tree, target, textOf }, changes) {
  * @param {(mutant: Mutant, code: string) => void} onUnviable
  */
 export function buildSwitches(site, all, numberOf, onUnviable) {
-  const root = `node/${site.crate}/src/lib.rs`;
+  const root = `${site.folder}/src/lib.rs`;
   for (let switches = all; ; ) {
     const files = [...new Set(switches.map(({ file }) => file))];
     const made = new Map(files.map((file) => [file, withSwitches(site.textOf(file), switches.filter((one) => one.file === file), numberOf)]));

@@ -40,10 +40,10 @@ function tool(dir) {
  * @param {string} dir
  * @returns {Listed[]}
  */
-export function list({ name, files }, tree, dir) {
-  const words = ["mutants", "--list", "--json", "--no-config", "--package", name, "--file", `node/${name}/src/${files}`];
+export function list({ name, folder, files }, tree, dir) {
+  const words = ["mutants", "--list", "--json", "--no-config", "--package", name, "--file", `${folder}/src/${files}`];
   const listed = JSON.parse(execFileSync(tool(dir), words, { cwd: tree, encoding: "utf8", maxBuffer: 1 << 28 }));
-  if (listed.length === 0) throw new Error(`no mutants in node/${name}/src/${files}: correct scripts/mutants.d/parts.mjs`);
+  if (listed.length === 0) throw new Error(`no mutants in ${folder}/src/${files}: correct scripts/mutants.d/parts.mjs`);
   return listed;
 }
 

@@ -2,16 +2,17 @@
 
 /**
  * @typedef {object} Part
- * @property {string} name the crate, in node/NAME
+ * @property {string} name the crate
+ * @property {string} folder its place in the repository
  * @property {string} files a glob within its sources
  * @property {string} [tests] only those with this in their name
  */
 
 /** @type {Part[]} */
 export const PARTS = [
-  { name: "qbft", files: "**" },
-  { name: "vault", files: "**" },
-  { name: "duty", files: "**/*check.rs" },
+  { name: "qbft", folder: "node/rules/qbft", files: "**" },
+  { name: "vault", folder: "node/services/vault", files: "**" },
+  { name: "duty", folder: "node/rules/duty", files: "**/*check.rs" },
   // Many of its other tests keep real slots, and so fail on a busy machine whatever the mutant is.
-  { name: "operator", files: "safety/**", tests: "safety::" },
+  { name: "operator", folder: "node/orchestration/operator", files: "safety/**", tests: "safety::" },
 ];

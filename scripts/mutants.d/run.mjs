@@ -48,7 +48,7 @@ export async function runPart(site, { dir, fingerprint, mutants, wanted, results
 
   console.log(`${site.crate}: running the tests without a mutant`);
   const scratch = path.join(existsSync("/dev/shm") ? "/dev/shm" : tmpdir(), `mutants-${createHash("sha256").update(dir).digest("hex").slice(0, 12)}`);
-  const bench = { programs, cwd: path.join(site.tree, "node", site.crate), scratch };
+  const bench = { programs, cwd: path.join(site.tree, site.folder), scratch };
   const tests = await kept(path.join(dir, "kept", `${fingerprint}-${site.crate}-tests-${all.length}-${encodeURIComponent(filter)}.json`), () => survey(bench, dir, filter));
 
   /**

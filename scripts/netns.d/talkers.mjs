@@ -1,4 +1,4 @@
-// Ten load peers (`talker` of node/testkit), one in each operator's namespace.
+// Ten load peers (`talker` of node/tools/testkit), one in each operator's namespace.
 import { rmSync } from "node:fs";
 import { valueAt } from "../devnet.d/lib/maps.mjs";
 import { waitFor } from "../devnet.d/lib/wait.mjs";

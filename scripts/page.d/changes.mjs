@@ -5,7 +5,7 @@ import { demandAccessible, demandText } from "./browser.mjs";
 import { demandNoGreen, lookAgain, lookUntil } from "./demands.mjs";
 import { SAMPLES } from "./samples.mjs";
 /** @import { Page } from "playwright-core" */
-/** @import { Committee } from "../../node/api/page/types.d.ts" */
+/** @import { Committee } from "../../node/interfaces/api/page/types.d.ts" */
 /** @import { Attempt } from "./check.mjs" */
 /** @import { Sample } from "./samples.mjs" */
 

@@ -42,7 +42,7 @@ export async function check({ dir: folder = FOLDER, node, only = "" }) {
   };
   try {
     await attempt("served as the node serves it", () => {
-      assert.deepEqual(readPageFile("test/source.txt"), readFileSync(new URL("../../node/api/page/test/served.txt", import.meta.url)));
+      assert.deepEqual(readPageFile("test/source.txt"), readFileSync(new URL("../../node/interfaces/api/page/test/served.txt", import.meta.url)));
     });
     await attempt("small enough", () => {
       const bytes = pageFiles().reduce((sum, name) => sum + readPageFile(name).length, 0);

@@ -1,6 +1,6 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
 import { createHash } from "node:crypto";
-/** @import { Amounts, BeaconNode, Cause, Cluster, Committee, Disk, Duty, Epoch, Peer, Reason, RewardedBlock, ScoreWindow, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+/** @import { Amounts, BeaconNode, Cause, Cluster, Committee, Disk, Duty, Epoch, Peer, Reason, RewardedBlock, ScoreWindow, Slot, Status, Validator } from "../../node/interfaces/api/page/types.d.ts" */
 
 /** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Accounts, peers: Peer[], validators: Validator[], duties: Duty[], latency?: (slot: number) => number }} Sample */
 /** `epoch` takes how many epochs one lies before the newest; an answer has `atOnce` of them at most. @typedef {{ epoch: (age: number) => Omit<Epoch, "epoch">, blocks: RewardedBlock[], atOnce?: number }} Accounts */

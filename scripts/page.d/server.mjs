@@ -6,7 +6,7 @@ import { listen } from "../devnet.d/lib/http.mjs";
 import { NEWEST, REASONS, SLOT, submittedDuty } from "./samples.mjs";
 /** @import { Sample } from "./samples.mjs" */
 
-const FOLDER = new URL("../../node/api/page/", import.meta.url);
+const FOLDER = new URL("../../node/interfaces/api/page/", import.meta.url);
 
 /** @type {Record<string, string>} */
 const TYPES = { ".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".mjs": "text/javascript; charset=utf-8" };
@@ -21,7 +21,7 @@ export const pageFiles = () => readdirSync(FOLDER).filter((name) => path.extname
 /** @param {string} line */
 const isComment = (line) => line.startsWith("//") || (line.startsWith("/*") && line.indexOf("*/") === line.length - 2 && line.endsWith("*/"));
 
-/** The bytes that the node serves of a file: the rule is that of `compact` in node/api/src/page.rs. @param {string} name */
+/** The bytes that the node serves of a file: the rule is that of `compact` in node/interfaces/api/src/page.rs. @param {string} name */
 export function readPageFile(name) {
   const lines = readFileSync(new URL(name, FOLDER), "utf8").split(/\r?\n/).map((line) => line.replace(/^ +/, ""));
   return Buffer.from(lines.filter((line) => line !== "" && !isComment(line)).map((line) => `${line}\n`).join(""));

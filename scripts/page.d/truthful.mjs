@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { demandText } from "./browser.mjs";
 import { demandNoGreen, lookAgain, lookUntil } from "./demands.mjs";
 import { NOW, SAMPLES, SLOT } from "./samples.mjs";
-/** @import { Cause } from "../../node/api/page/types.d.ts" */
+/** @import { Cause } from "../../node/interfaces/api/page/types.d.ts" */
 /** @import { Story } from "./check.mjs" */
 
 /** @param {Partial<Cause>} changes @returns {Cause} */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { demandAccessible, demandText } from "./browser.mjs";
 /** @import { Page } from "playwright-core" */
-/** @import { Answers } from "../../node/api/page/types.d.ts" */
+/** @import { Answers } from "../../node/interfaces/api/page/types.d.ts" */
 
 /** @template {keyof Answers} P @param {string} node @param {P} route @returns {Promise<Answers[P]>} */
 async function answerOf(node, route, query = "") {

@@ -43,7 +43,7 @@ const DKG = { repository: "ssvlabs/ssv-dkg", commit: "653210cbfddeaf05ff514e084c
 const SPEC_FOLDERS = ["qbft", "ssv", "types"].flatMap((suite) => [`${suite}/spectest/generate/tests/`, `${suite}/spectest/generate/state_comparison/`]);
 const SPEC_TESTS = Object.fromEntries(SPEC_FOLDERS.map((folder) => [folder, folder]));
 
-/** Files of 4 MiB and more. node/conformance/src/exceptions.rs says which of them are rebuilt and which are not run. */
+/** Files of 4 MiB and more. node/tools/conformance/src/exceptions.rs says which of them are rebuilt and which are not run. */
 const TOO_LARGE = [
   /\.MultiCommitteeSpecTest_(failed_than_successful_duties|sequenced_happy_flow_duties|shuffled_happy_flow_duties_with_same_validators)\.json$/,
   /\.MultiCommitteeSpecTest_aggregator_committee_runner_max_validators\.json$/,

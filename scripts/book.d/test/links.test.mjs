@@ -35,9 +35,8 @@ test("the manual links only to files that the package has", () => {
 });
 
 test("every page that the program or a packaged file names exists", () => {
-  const tools = ["bench", "simulator", "models", "conformance"].map((name) => `:!node/${name}`);
   const withoutComments = (file) => (file.endsWith(".rs") ? read(file).replace(/^\s*\/\/.*/gm, "") : read(file));
-  const files = tracked("node/*/src/*.rs", "node/app/tests/help", "deploy", ":!*.md", ":!*.png", ":!deploy/chart/files", ":!*/tests/*.rs", ...tools);
+  const files = tracked("node/*/src/*.rs", "node/interfaces/app/tests/help", "deploy", ":!*.md", ":!*.png", ":!deploy/chart/files", ":!*/tests/*.rs", ":!node/tools");
   const named = files.flatMap((file) => [...withoutComments(file).matchAll(/([A-Z][A-Z0-9-]+\.md)(?:#([\w-]+))?/g)].map(([, page, anchor]) => ({ file, page, anchor })));
   assert.ok(named.length > 100);
   assert.deepEqual(named.filter(({ page, anchor }) => !leadsSomewhere(`${MANUAL}/${page}`, anchor)), []);

@@ -1,4 +1,4 @@
-// Judges the log of the passive peer (`listener` of node/testkit): which fork carries the duties of which slots, and whose
+// Judges the log of the passive peer (`listener` of node/tools/testkit): which fork carries the duties of which slots, and whose
 // partial signatures were on the wire.
 import { valueAt, valueOrNew } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";

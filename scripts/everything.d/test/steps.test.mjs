@@ -28,7 +28,7 @@ function staleAfter(file, edit = (text) => `${text}\nMore.\n`) {
 
 test("every benchmark, and every part of wide, is a step", () => {
   // `corpus` prepares for others and measures nothing.
-  const known = captures(read("node/bench/src/main.rs"), /Some\("([^"]+)"\) =>/g).filter((name) => !["corpus", "wide"].includes(name));
+  const known = captures(read("node/tools/bench/src/main.rs"), /Some\("([^"]+)"\) =>/g).filter((name) => !["corpus", "wide"].includes(name));
   const parts = captures(usageOf("bench"), /^ {6}([a-z][a-z-]*) {2}/gm).map((part) => `wide ${part}`);
   assert.ok(known.includes("flood") && parts.includes("wide relay"));
   const expected = [...known, ...parts, "committee --fast-arithmetic", "wide strangers --slots 320"].map((words) => `scripts/bench ${words}`);
@@ -47,10 +47,10 @@ test("every scenario is a step, and runs the packaged program", () => {
 
 test("the simulator's parts are the seeds of its published results, and what else is too slow for CI runs here", () => {
   const [secondSigner] = /--seeds \S+ --keep-going/.exec(named("second-signer").command.join(" "));
-  assert.ok(read("node/simulator/RESULTS.md").includes(secondSigner));
+  assert.ok(read("node/tools/simulator/RESULTS.md").includes(secondSigner));
   const bounds = commands.filter((command) => !command.includes(secondSigner)).flatMap((command) => /--seeds (\d+)\.\.(\d+) --keep-going/.exec(command)?.slice(1) ?? []);
   assert.ok(bounds.slice(1, -1).every((bound, at, inner) => bound === inner[at ^ 1]), bounds.join());
-  assert.ok(read("node/simulator/RESULTS.md").includes(`--seeds ${bounds[0]}..${bounds.at(-1)} --keep-going`));
+  assert.ok(read("node/tools/simulator/RESULTS.md").includes(`--seeds ${bounds[0]}..${bounds.at(-1)} --keep-going`));
   for (const words of ["fuzz", "fuzz-go 60", "go-peers check", "simulate --defects", "properties", "models", "mutants", "constant-time", "arm64 vectors"]) assert.ok(commands.includes(`scripts/${words}`), words);
 });
 
@@ -67,15 +67,15 @@ test("the file of results has lines of steps only", () => {
 });
 
 test("a change of prose, of a test or of the results voids nothing, and nor does a new version", () => {
-  for (const file of ["README.md", "deploy/manual/INSTALL.md", "node/simulator/README.md", "node/app/tests/cli/main.rs", "node/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
+  for (const file of ["README.md", "deploy/manual/INSTALL.md", "node/tools/simulator/README.md", "node/interfaces/app/tests/cli/main.rs", "node/tools/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
   const [version] = captures(read("Cargo.toml"), /^version = (.*)/gm);
   for (const file of ["Cargo.toml", "Cargo.lock"]) assert.deepEqual(staleAfter(file, (text) => text.replaceAll(`version = ${version}`, 'version = "9.0.0"')), [], file);
 });
 
 test("a change of code, of a dependency or of a page's commands voids the steps that use it", () => {
-  const afterVault = staleAfter("node/vault/src/lib.rs");
+  const afterVault = staleAfter("node/services/vault/src/lib.rs");
   for (const { name } of STEPS.filter(({ slice }) => slice === RELEASE || slice.startsWith("simulator"))) assert.ok(afterVault.includes(name), name);
-  assert.ok(!afterVault.includes("bench-committee-fast-arithmetic") && !staleAfter("node/api/src/lib.rs").includes("simulator-1"));
+  assert.ok(!afterVault.includes("bench-committee-fast-arithmetic") && !staleAfter("node/interfaces/api/src/lib.rs").includes("simulator-1"));
   assert.equal(staleAfter("Cargo.lock", (text) => text.replace(/(name = "blst"\nversion = ")/, "$11")).length, STEPS.length);
   assert.deepEqual(staleAfter("deploy/manual/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install", "manual"]);
   assert.deepEqual(staleAfter("deploy/manual/UPGRADING.md", (text) => text.replace("\n## ", "\n## Not ")), ["install", "manual"]);
@@ -84,8 +84,8 @@ test("a change of code, of a dependency or of a page's commands voids the steps 
 
 test("inputs exist, and hold what the simulator compiles and what a scenario reads", () => {
   for (const { inputs } of STEPS) for (const place of inputs.paths ?? []) assert.ok(place.endsWith(".d") || existsSync(path.join(repository, place)), place);
-  const build = read("node/simulator/build.rs");
-  const compiled = [...captures(/const CRATES[^]*?\n\];/.exec(build)[0], /"(\w+)",/g).map((name) => `${name}/src/lib.rs`), ...captures(build, /"(\w+\/src\/[\w/]+\.rs)"/g)];
+  const build = read("node/tools/simulator/build.rs");
+  const compiled = [...captures(/const CRATES[^]*?\n\];/.exec(build)[0], /"(\w+\/\w+)",/g).map((name) => `${name}/src/lib.rs`), ...captures(build, /"(\w+\/\w+\/src\/[\w/]+\.rs)"/g)];
   assert.ok(compiled.length >= 8);
   for (const file of compiled) assert.ok(tree.files(named("simulator-1").inputs).includes(`node/${file}`), file);
   for (const name of Object.keys(SCENARIOS)) {

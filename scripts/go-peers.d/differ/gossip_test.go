@@ -18,7 +18,7 @@ import (
 	"capstan/gopeers/oddities"
 )
 
-// The topic and the peers of node/network/src/gossip/router/probe.rs, and ssv's limit.
+// The topic and the peers of node/services/network/src/gossip/router/probe.rs, and ssv's limit.
 const (
 	topic       = "ssv.v2.0"
 	maxRPCBytes = 9_589_483

@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/record"
 )
 
-// What Capstan reads of a handshake at most (node/network/src/handshake/codec.rs). ssv has no limit.
+// What Capstan reads of a handshake at most (node/services/network/src/handshake/codec.rs). ssv has no limit.
 const maxEnvelopeBytes = 4096
 
 // A peer's description, by the rules of ssv's network/records.

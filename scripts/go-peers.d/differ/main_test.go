@@ -1,7 +1,7 @@
 // Package differ fuzzes Capstan's decoders against the libraries of the Go node. scripts/fuzz-go runs it.
 //
 // Go's fuzzing engine makes the inputs, guided by the coverage of those libraries. Its worker asks a Capstan process
-// (node/network/examples/answers.rs) about each, and counts the differences by kind instead of stopping at the first.
+// (node/services/network/examples/answers.rs) about each, and counts the differences by kind instead of stopping at the first.
 package differ
 
 import (
@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	program = flag.String("capstan", "", "the built example `answers` of node/network")
+	program = flag.String("capstan", "", "the built example `answers` of node/services/network")
 	seconds = flag.Int("seconds", 5, "how long to fuzz")
 )
 

@@ -71,7 +71,7 @@ test("each mutant gets the outcome that a build of its own would give, once, and
   ];
   const mutants = locate("toy", cases.map(([one]) => one), sources);
   const file = path.join(dir, "results.jsonl");
-  const site = { crate: "toy", tree, target: path.join(dir, "target"), textOf: (name) => String(sources.get(name)) };
+  const site = { crate: "toy", folder: "node/toy", tree, target: path.join(dir, "target"), textOf: (name) => String(sources.get(name)) };
   const log = t.mock.method(console, "log", () => {});
   const run = (wanted) => runPart(site, { dir, fingerprint: "a", mutants, wanted, results: new Results(file) });
 

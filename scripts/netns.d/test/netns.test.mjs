@@ -87,7 +87,7 @@ test("invalid messages are the rejected ones and those with a signature", () => 
 });
 
 test("the node still has the words whose absence is claimed", () => {
-  const sources = { "a message was rejected": "network/src/service/commands.rs", signature_present: "network/src/drops.rs", "peer disconnected": "operator/src/intake.rs" };
+  const sources = { "a message was rejected": "services/network/src/service/commands.rs", signature_present: "services/network/src/drops.rs", "peer disconnected": "orchestration/operator/src/intake.rs" };
   for (const [words, file] of Object.entries(sources)) assert.ok(readFileSync(new URL(`../../../node/${file}`, import.meta.url), "utf8").includes(`"${words}"`), `${file} lacks "${words}"`);
 });
 

@@ -1,5 +1,5 @@
 // Stands before a beacon node that is in step and has no relay, and answers as another client would. The habits are those of the mock beacon
-// node, and are explained in `node/test-support/src/beacon_node/habits.rs`. Left out is what needs a reorganisation, a sync or a validator that
+// node, and are explained in `node/tools/test-support/src/beacon_node/habits.rs`. Left out is what needs a reorganisation, a sync or a validator that
 // has left; and since the node behind has had the whole batch, a client that stops at a bad item only does not name it here.
 import { readFileSync } from "node:fs";
 import http from "node:http";
@@ -12,7 +12,7 @@ import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 /** @typedef {{ status: number, headers: OutgoingHttpHeaders, body: Buffer | string }} Answer */
 
 /** @type {Record<string, { version: string, like?: string, habits: Record<string, Habit | undefined> }>} */
-export const BEACON_CLIENTS = JSON.parse(readFileSync(new URL("../../../../node/test-support/habits/beacon.json", import.meta.url), "utf8"));
+export const BEACON_CLIENTS = JSON.parse(readFileSync(new URL("../../../../node/tools/test-support/habits/beacon.json", import.meta.url), "utf8"));
 
 const DATA = "/eth/v1/validator/attestation_data";
 const AGGREGATES = "/eth/v2/validator/aggregate_and_proofs";

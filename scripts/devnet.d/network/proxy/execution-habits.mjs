@@ -22,7 +22,7 @@ import { bodyOf, post, rpc } from "../../lib/http.mjs";
 /** @typedef {{ result?: unknown, error?: RpcError }} Outcome */
 
 /** @type {Record<string, Habits>} */
-export const EXECUTION_CLIENTS = JSON.parse(readFileSync(new URL("../../../../node/test-support/habits/execution.json", import.meta.url), "utf8"));
+export const EXECUTION_CLIENTS = JSON.parse(readFileSync(new URL("../../../../node/tools/test-support/habits/execution.json", import.meta.url), "utf8"));
 
 /**
  * The error of a limit, where `count` is beyond it.

@@ -1,4 +1,4 @@
-// The programs of node/testkit that join a network: the listener and the traitor.
+// The programs of node/tools/testkit that join a network: the listener and the traitor.
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { clustersOf } from "../../lib/plans.mjs";
@@ -9,7 +9,7 @@ import { waitFor } from "../../lib/wait.mjs";
 /** @import { Network } from "../network.mjs" */
 
 /**
- * A binary of `node/testkit`: the one beside a given `capstan`, or what `cargo` makes of this repository.
+ * A binary of `node/tools/testkit`: the one beside a given `capstan`, or what `cargo` makes of this repository.
  * @param {string} name
  * @param {string} [binary]
  */

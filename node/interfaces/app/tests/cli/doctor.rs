@@ -1,0 +1,119 @@
+//! `capstan doctor` before the first start.
+
+use serde_json::Value;
+use test_support::beacon_node::Answer;
+
+use crate::node;
+use crate::run::{finding, place, place_with};
+
+#[test]
+fn problems_are_graded_and_come_with_advice() {
+    let place = place(&node::start_with_heze(node::epoch_in(30 * 86_400)));
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    place.write("capstan.toml", &format!("{config}token_file = 'lost'"), 0o600);
+    let ended = place.run(&["doctor", "--config", "capstan.toml", "--json"]);
+    let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+    for (what, grade) in [
+        ("operator key", "ok"),
+        ("events", "failed"),
+        ("execution client", "failed"),
+        ("beacon node", "ok"),
+        ("beacon events", "warning"),
+        ("beacon liveness", "warning"),
+        ("forks", "warning"),
+        ("gas limit", "skipped"),
+        ("registration", "skipped"),
+        ("lag", "skipped"),
+        ("reachable", "skipped"),
+    ] {
+        let found = finding(&report, what);
+        assert!(found["grade"] == grade && found["advice"].is_null() == (grade == "ok"), "{found}");
+    }
+    let codes =
+        ["execution client", "forks", "beacon node"].map(|what| finding(&report, what)["code"].as_str());
+    assert_eq!(codes, [Some("execution_unavailable"), Some("fork_ahead"), None]);
+    assert_eq!(report["causes"][0]["code"], "execution_unavailable");
+    assert!(!ended.stdout.contains("secret") && !ended.stdout.contains("token"), "{report}");
+    assert!(ended.code == 1 && !place.path("data").exists());
+}
+
+#[test]
+fn a_pruned_client_fails_unless_another_one_has_the_history() {
+    let place = place_with(&node::start(), &node::start_pruned());
+    place.write("network.toml", include_str!("../../../../rules/types/samples/local.toml"), 0o644);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    let doctor = |history: &str| -> Value {
+        let config = config.replace("[execution]", &format!("[execution]\nhistory_urls = [{history}]"));
+        place.write("capstan.toml", &config, 0o600);
+        serde_json::from_str(&place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout).unwrap()
+    };
+    let found = finding(&doctor(""), "execution history").clone();
+    assert!(
+        found["grade"] == "failed" && found["detail"].to_string().contains("from block 201 on"),
+        "{found}"
+    );
+    assert!(found["advice"].to_string().contains("execution.history_urls"), "{found}");
+    for (history, grade) in [(node::start_chain(0, 300), "ok"), (node::start_pruned(), "failed")] {
+        let report = doctor(&format!("'{history}/?key=secret'"));
+        assert_eq!(finding(&report, "execution history")["grade"], "ok");
+        assert_eq!(finding(&report, "history client")["grade"], grade);
+        assert!(!report.to_string().contains("secret"), "{report}");
+    }
+}
+
+#[test]
+fn the_gas_limit_is_held_against_the_chains() {
+    let place = place_with(&node::start(), &node::start_chain(0, 300));
+    place.write("network.toml", include_str!("../../../../rules/types/samples/local.toml"), 0o644);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    for (setting, grade, ours) in [("", "warning", "36000000"), ("gas_limit = 55000000", "ok", "55000000")] {
+        place.write("capstan.toml", &format!("{config}\n[proposals]\n{setting}"), 0o600);
+        let report: Value =
+            serde_json::from_str(&place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout)
+                .unwrap();
+        let found = finding(&report, "gas limit");
+        let detail = found["detail"].as_str().unwrap();
+        assert!(
+            found["grade"] == grade && detail.starts_with(ours) && detail.ends_with("60000000"),
+            "{found}"
+        );
+    }
+}
+
+#[test]
+fn a_relay_that_gloas_would_take_away_is_a_warning_in_the_week_before() {
+    let is_warned = |days: u64, to_registrations: Answer, builders: &str| {
+        let place = place(&node::start_before_gloas(node::epoch_in(days * 86_400), to_registrations));
+        let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+        place.write("capstan.toml", &format!("{config}\n[proposals]\nbuilders = [{builders}]"), 0o600);
+        let ended = place.run(&["doctor", "--config", "capstan.toml", "--json"]);
+        let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+        assert_eq!(finding(&report, "forks")["grade"], "ok");
+        let is_warned = ended.stdout.contains("builders_missing");
+        assert!(!is_warned || finding(&report, "builders")["grade"] == "warning", "{report}");
+        is_warned
+    };
+    let no_relay = Answer::Json(500, r#"{"message":"External builder not configured"}"#.into());
+    std::thread::scope(|scope| {
+        let cases = [
+            scope.spawn(|| is_warned(6, Answer::ok(""), "")),
+            scope.spawn(|| is_warned(8, Answer::ok(""), "")),
+            scope.spawn(|| is_warned(6, Answer::ok(""), "'https://relay.example'")),
+            scope.spawn(|| is_warned(6, no_relay, "")),
+        ];
+        assert_eq!(cases.map(|case| case.join().unwrap()), [true, false, false, false]);
+    });
+}
+
+#[test]
+fn a_dead_relay_is_a_warning_in_the_beacon_nodes_words() {
+    let ended = place(&node::start_with_dead_relay()).run(&["doctor", "--config", "capstan.toml", "--json"]);
+    let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let found = finding(&report, "beacon relay");
+    assert!(
+        found["grade"] == "warning" && found["detail"].to_string().contains("no successful relay response"),
+        "{found}"
+    );
+    assert!(found["advice"].to_string().contains("mev-boost"), "{found}");
+    assert_eq!(found["code"], "relay_failing");
+}

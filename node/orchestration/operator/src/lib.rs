@@ -1,0 +1,95 @@
+//! Performs an operator's duties: slot clock, schedule, one task per committee, safety checks and duty
+//! records.
+//!
+//! ```text
+//! state (registry, beacon nodes)                         intake (network)
+//!          |                                                 |
+//!          v                                                 |
+//! schedule: the duties of each committee in a slot           |
+//!          |  Prepare, Begin                                 |  Message
+//!          v                                                 v
+//! committee: one task, one bounded mailbox, one runner for each duty
+//!          |  effects
+//!          v
+//! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the runner gave
+//! ```
+//!
+//! [`OperatorService::start`] starts all of these tasks, and its [`Overview`] reports their status. An
+//! [`Observer`] keeps the same state and ledger without an operator key.
+
+mod batching;
+mod clock;
+mod committee;
+mod conductor;
+mod drops;
+mod earlier_names;
+mod intake;
+mod ledger;
+mod observer;
+mod overview;
+mod pool;
+mod safety;
+mod schedule;
+mod state;
+mod tasks;
+
+pub use clock::{SlotClock, unix_micros, unix_millis};
+pub use committee::blocks::owner_rules::{OwnerRules, RulesByOwner};
+pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, ProposalConfig};
+pub use conductor::{OperatorInputs, OperatorService, SafetyConfig, StartError};
+pub use health::LIVENESS_FLAGS;
+pub use intake::verdicts::GossipCounts;
+pub use intake::{ExceededLimit, MessageHandler, OperatorKeyLookup, ValidationQueues, validate_gossip};
+pub use journal::Party;
+pub use ledger::recent_inclusion::RoleInclusion;
+pub use ledger::{DutyCounts, Ledger};
+pub use observer::{Observer, ObserverInputs, dry_run};
+pub use overview::subnet_activity::{SubnetActivity, SubnetSilence};
+pub use overview::upcoming::UpcomingDuties;
+pub use overview::{Overview, Status};
+pub use pool::{CryptoPool, PoolClosed, PoolError};
+pub use safety::arming::{JustifiedEpoch, ShareLoader};
+pub use safety::clock_check::BeaconTimes;
+pub use safety::clock_offset::ClockState;
+pub use safety::doppelganger::{DoppelgangerStatus, end_of_pause};
+pub use safety::duplicate_instance::DuplicateInstance;
+pub use safety::freshness::{Awaited, RegistryAge, RegistryFreshness};
+pub use safety::handover::{BlockPosition, Handover};
+pub use safety::identity::{MessageSigner, OperatorIdentity, OperatorKey, SignError};
+pub use safety::lag::CpuLag;
+pub use safety::lease::{Lease, SlotClaim};
+pub use safety::registration_mismatch::{FieldDiff, RegistrationMismatch};
+pub use safety::results::DutyOutcomes;
+pub use safety::slowness::SlowDependency;
+pub use state::condition::{AssignedValidator, ConditionCause, UnusableShare, ValidatorCondition};
+pub use state::costs::DutyCost;
+pub use state::directory::{Committee, OwnValidator, RegistrySnapshot};
+pub use state::directory_builder::SnapshotBuilder;
+pub use state::ranks::PriorityTier;
+pub use state::selection::{SelectedValidators, ValidatorSelection};
+pub use state::validator_statuses::Statuses;
+
+/// The rules, free of I/O, for the QBFT rounds of a block proposal. They are exported for the model checks in
+/// `node/tools/models`.
+pub mod block_rounds {
+    pub use crate::committee::blocks::check::BlockObjection;
+    pub use crate::committee::blocks::first_round::{
+        FirstRoundState, OwnBlockStatus, RoundAction, SeenOperators, WithheldBlock,
+    };
+    pub use crate::committee::blocks::round_times::RoundDeadlines;
+    pub use crate::committee::duties::deadlines::cutoff_round;
+}
+
+/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
+#[doc(hidden)]
+pub use self::{
+    BeaconTimes as ChainWitness, ConditionCause as Cause, CpuLag as Lag, DoppelgangerStatus as Observation,
+    DuplicateInstance as SecondCopy, DutyCounts as Balance, DutyOutcomes as Results,
+    ExceededLimit as ReachedBound, FieldDiff as Difference, JustifiedEpoch as Justified,
+    ObserverInputs as ObserverParts, OperatorIdentity as Identity, OperatorInputs as Parts,
+    OperatorKeyLookup as SignerKeys, OperatorService as Conductor, ProposalConfig as Proposals,
+    RegistrationMismatch as Disagreement, RegistryFreshness as Freshness, RegistrySnapshot as Directory,
+    SafetyConfig as Safety, SelectedValidators as Selected, ShareLoader as Armory,
+    SnapshotBuilder as Surveyor, UnusableShare as Unusable, ValidationQueues as Gate,
+    ValidatorCondition as Condition, ValidatorSelection as Selection, validate_gossip as validate_signed,
+};
