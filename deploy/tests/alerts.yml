@@ -403,7 +403,7 @@ tests:
           - { labels: '{instance="dead", severity="ticket"}', value: 1 }
           - { labels: '{instance="refused", severity="ticket"}', value: 1 }
 
-  # From here on the tests count every page that ever fires. node/interfaces/app/tests/project/alerts.rs does so for each code alone.
+  # From here on the tests count every page that ever fires. node/interfaces/capstan/tests/project/alerts.rs does so for each code alone.
   - name: a full disk is one page, which advises no execution client, also while its consequences outlast it
     interval: 1m
     input_series:

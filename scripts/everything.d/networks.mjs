@@ -32,7 +32,7 @@ const EXTRAS = {
   income: { option: "--geth" },
   manual: { reads: readdirSync(path.join(repository, "deploy/manual")).map((page) => `deploy/manual/${page}`) },
   newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
-  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/interfaces/app/tests/released/data"] },
+  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/interfaces/capstan/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },
@@ -47,7 +47,7 @@ const EXTRAS = {
  * @returns {Inputs}
  */
 export const networkInputs = (scenario, reads = []) => ({
-  crates: ["app", "testkit"],
+  crates: ["capstan", "testkit"],
   paths: [...PACKAGING, "scripts/everything.d/unpack", "scripts/devnet", "scripts/devnet.d", "scripts/etcd", "scripts/geth", "deploy/events", ...reads],
   without: readdirSync(path.join(packageDir, "scenarios")).filter((name) => name !== scenario && !name.endsWith(".mjs")).map((name) => `${SCENARIOS}/${name}`),
 });

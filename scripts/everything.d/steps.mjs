@@ -95,7 +95,7 @@ const PACKAGES = ".everything/packages";
  * @param {number} minutes
  * @param {string[]} [crates]
  */
-const bench = (words, minutes, crates = ["app", "bench"]) =>
+const bench = (words, minutes, crates = ["capstan", "bench"]) =>
   script(`bench-${words.replace(/ -*/g, "-")}`, minutes, `scripts/bench ${words}`, {
     crates,
     paths: [...PACKAGING, "node/tools/bench"],
@@ -123,8 +123,8 @@ const seeds = (part) =>
 /** @type {Record<string, Work[]>} */
 const SLICES = {
   [RELEASE]: [
-    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["app"], paths: [...PACKAGING, "scripts/release.d", "scripts/devnet.d/lib", "deploy/manual/INSTALL.md"], setup: setup("--images") }),
-    script("constant-time", 2, "scripts/constant-time", { crates: ["app"], paths: PACKAGING, setup: setup("--valgrind"), needs: needsAvx2 }),
+    script("package", 30, `node scripts/release.d/check.mjs ${PACKAGES}`, { crates: ["capstan"], paths: [...PACKAGING, "scripts/release.d", "scripts/devnet.d/lib", "deploy/manual/INSTALL.md"], setup: setup("--images") }),
+    script("constant-time", 2, "scripts/constant-time", { crates: ["capstan"], paths: PACKAGING, setup: setup("--valgrind"), needs: needsAvx2 }),
     network("chain", 18),
     network("gloas", 13),
     network("best-block", 12),

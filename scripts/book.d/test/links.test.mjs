@@ -36,7 +36,7 @@ test("the manual links only to files that the package has", () => {
 
 test("every page that the program or a packaged file names exists", () => {
   const withoutComments = (file) => (file.endsWith(".rs") ? read(file).replace(/^\s*\/\/.*/gm, "") : read(file));
-  const files = tracked("node/*/src/*.rs", "node/interfaces/app/tests/help", "deploy", ":!*.md", ":!*.png", ":!deploy/chart/files", ":!*/tests/*.rs", ":!node/tools");
+  const files = tracked("node/*/src/*.rs", "node/interfaces/capstan/tests/help", "deploy", ":!*.md", ":!*.png", ":!deploy/chart/files", ":!*/tests/*.rs", ":!node/tools");
   const named = files.flatMap((file) => [...withoutComments(file).matchAll(/([A-Z][A-Z0-9-]+\.md)(?:#([\w-]+))?/g)].map(([, page, anchor]) => ({ file, page, anchor })));
   assert.ok(named.length > 100);
   assert.deepEqual(named.filter(({ page, anchor }) => !leadsSomewhere(`${MANUAL}/${page}`, anchor)), []);

@@ -67,7 +67,7 @@ test("the file of results has lines of steps only", () => {
 });
 
 test("a change of prose, of a test or of the results voids nothing, and nor does a new version", () => {
-  for (const file of ["README.md", "deploy/manual/INSTALL.md", "node/tools/simulator/README.md", "node/interfaces/app/tests/cli/main.rs", "node/tools/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
+  for (const file of ["README.md", "deploy/manual/INSTALL.md", "node/tools/simulator/README.md", "node/interfaces/capstan/tests/cli/main.rs", "node/tools/bench/figures.tsv"]) assert.deepEqual(staleAfter(file), [], file);
   const [version] = captures(read("Cargo.toml"), /^version = (.*)/gm);
   for (const file of ["Cargo.toml", "Cargo.lock"]) assert.deepEqual(staleAfter(file, (text) => text.replaceAll(`version = ${version}`, 'version = "9.0.0"')), [], file);
 });

@@ -59,11 +59,11 @@ impl LogFilter {
 
 /// (old, new) log targets of split crates; filters may use the old name.
 const SPLIT_CRATES: [(&str, &str); 7] = [
-    ("app::dkg", "ceremony"),
+    ("capstan::dkg", "ceremony"),
     ("registry::execution", "execution"),
-    ("app", "daemon"),
-    ("app", "ceremony"),
-    ("app", "staking"),
+    ("capstan", "daemon"),
+    ("capstan", "ceremony"),
+    ("capstan", "staking"),
     ("api", "common"),
     ("registry", "execution"),
 ];
@@ -147,7 +147,7 @@ mod tests {
     fn a_filter_still_covers_what_was_split_off_its_part() {
         assert_eq!(inherited_directives("warn, registry=debug,api"), "execution=debug,common=trace,");
         assert_eq!(inherited_directives("info,beacon=debug,apis"), "");
-        assert!(inherited_directives("app::wire=debug").contains("daemon::wire=debug,"));
+        assert!(inherited_directives("capstan::wire=debug").contains("daemon::wire=debug,"));
         assert!(inherited_directives("registry::execution=debug").starts_with("execution=debug,"));
     }
 }

@@ -1,6 +1,6 @@
 //! The wall clock, and timestamps as text.
 //!
-//! No other module of the program reads the system's time (`interfaces/app/tests/project/clock.rs` enforces that), so
+//! No other module of the program reads the system's time (`interfaces/capstan/tests/project/clock.rs` enforces that), so
 //! the simulator has one clock to replace.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -6,9 +6,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// `crypto` defines them and `vault` calls them. `app` splits validator keys and signs owner nonces with
+/// `crypto` defines them and `vault` calls them. `capstan` splits validator keys and signs owner nonces with
 /// them, and `dkg` is no part of a running node's duties.
-const MAY_SIGN: [&str; 4] = ["crypto", "vault", "app", "dkg"];
+const MAY_SIGN: [&str; 4] = ["crypto", "vault", "capstan", "dkg"];
 
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {

@@ -19,7 +19,7 @@ import { run } from "../../network/debian/machine.mjs";
 
 const RELEASES = process.env.CAPSTAN_RELEASED_DATA ?? path.join(repository, "../shared/released");
 const WHOLE = path.join(RELEASES, "7183740/data-folder.tar.xz");
-const RELEASED = process.env.CAPSTAN_RELEASED ?? (existsSync(WHOLE) ? WHOLE : path.join(repository, "node/interfaces/app/tests/released/data/7183740.tar.xz"));
+const RELEASED = process.env.CAPSTAN_RELEASED ?? (existsSync(WHOLE) ? WHOLE : path.join(repository, "node/interfaces/capstan/tests/released/data/7183740.tar.xz"));
 
 /**
  * Starts an installation with empty folders on the files of an earlier release. Their execution chain is gone, so the node gets no client for it.

@@ -19,7 +19,7 @@ export async function buildPrevious() {
   });
   mkdirSync(SOURCES, { recursive: true });
   await run("sh", "-c", 'git -C "$0" archive "$1" | tar -x -C "$2"', repository, COMMIT, SOURCES);
-  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", "app", "--target-dir", "target"], { cwd: SOURCES });
+  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", "capstan", "--target-dir", "target"], { cwd: SOURCES });
   return time;
 }
 

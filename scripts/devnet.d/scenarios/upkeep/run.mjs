@@ -63,7 +63,7 @@ async function start(net) {
 async function reload(net) {
   const { layout } = net;
   const file = layout.configFile(CHANGED);
-  const pairs = [[layout.beaconUrlsOf(CHANGED)[0], layout.beaconUrl], [layout.executionUrlOf(CHANGED), layout.executionUrl], ['"info"', '"info,app=debug"']];
+  const pairs = [[layout.beaconUrlsOf(CHANGED)[0], layout.beaconUrl], [layout.executionUrlOf(CHANGED), layout.executionUrl], ['"info"', '"info,daemon=debug"']];
   const config = pairs.reduce((text, [a, b]) => (text.includes(a) ? text.replace(a, b) : text.replace(b, a)), readFileSync(file, "utf8"));
   writeFileSync(file, config);
   await command(net, "reload");

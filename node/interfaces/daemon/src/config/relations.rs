@@ -15,8 +15,8 @@ const MAX_URLS: usize = 16;
 pub(super) const PARTS: [&str; 28] = [
     "api",
     "api-client",
-    "app",
     "beacon",
+    "capstan",
     "ceremony",
     "checkpoint",
     "common",

@@ -1,5 +1,5 @@
 //! Promise 4: the rules never see a clock, a socket, a file, a thread or a random source of their own. Which crates they are built with is
-//! held by `interfaces/app/tests/project/edges.rs`; this holds what they take of the standard library and of `rand`.
+//! held by `interfaces/capstan/tests/project/edges.rs`; this holds what they take of the standard library and of `rand`.
 
 use std::fs;
 use std::path::{Path, PathBuf};

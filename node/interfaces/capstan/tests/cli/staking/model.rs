@@ -21,7 +21,8 @@ use self::judge::Harm;
 use self::owner::Question;
 use self::world::World;
 
-const POOLS: Kind = Kind { noun: "histories", variable: "CAPSTAN_PROPERTY_POOLS", package: "app", few: 4 };
+const POOLS: Kind =
+    Kind { noun: "histories", variable: "CAPSTAN_PROPERTY_POOLS", package: "capstan", few: 4 };
 /// Questions in a history.
 const QUESTIONS: usize = 35;
 /// The usual histories see each kind of yes, and each harm prevented, at least so often.

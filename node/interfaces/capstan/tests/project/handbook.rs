@@ -1,11 +1,11 @@
 //! Checks the manual against the code: settings, reasons, and the tests that it names.
-//! After a change of the reasons: `UPDATE_REASONS=1 cargo test -p app --test project handbook`.
+//! After a change of the reasons: `UPDATE_REASONS=1 cargo test -p capstan --test project handbook`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use app::config::{KEYS, Layers, load};
-use app::ledger::reasons;
+use capstan::config::{KEYS, Layers, load};
+use capstan::ledger::reasons;
 use duty::{FailureReason, Warning};
 
 fn handbook() -> PathBuf {
@@ -39,10 +39,10 @@ fn the_example_configuration_loads_and_holds_every_setting_with_its_default() {
             text.lines().any(|line| line.trim_start_matches("# ").starts_with(&format!("{name} = "))),
             "{name} is missing"
         );
-        if key.default.is_none() || matches!(key.kind, app::config::Kind::Path) {
+        if key.default.is_none() || matches!(key.kind, capstan::config::Kind::Path) {
             continue;
         }
-        let value = |rows: &[app::config::Row]| {
+        let value = |rows: &[capstan::config::Row]| {
             rows.iter().find(|row| row.key == key.path).map(|row| row.value.clone())
         };
         assert_eq!(value(&loaded.rows), value(&defaults), "{}", key.path);

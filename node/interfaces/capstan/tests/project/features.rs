@@ -31,13 +31,13 @@ fn a_release_has_no_feature_that_is_for_tests() {
     let for_tests = ["faulty-disk", "strangers", "restore"];
     let has_one = |package: &&String| package.split([' ', ',']).any(|word| for_tests.contains(&word));
     assert!(resolved("-p feature-set --edges normal").iter().any(|package| has_one(&package)));
-    let released = resolved("-p app --edges normal");
+    let released = resolved("-p capstan --edges normal");
     assert_eq!(released.iter().find(has_one), None);
 }
 
 #[test]
 fn a_release_has_jemalloc_and_the_tests_do_not_build_it() {
     let has_it = |selection| resolved(selection).iter().any(|package| package.starts_with("tikv-jemalloc"));
-    assert!(has_it("-p app --edges normal"));
+    assert!(has_it("-p capstan --edges normal"));
     assert!(!has_it("--workspace --no-default-features"));
 }

@@ -1,11 +1,11 @@
-//! Every help page, word for word. After a wanted change: `UPDATE_HELP=1 cargo test -p app --test cli help`.
+//! Every help page, word for word. After a wanted change: `UPDATE_HELP=1 cargo test -p capstan --test cli help`.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use app::cli::Cli;
+use capstan::cli::Cli;
 use clap::CommandFactory;
 
 use crate::support::{Ended, Place};
@@ -40,7 +40,7 @@ fn every_page_is_the_one_on_file() {
         let on_file = fs::read_to_string(&file).unwrap_or_default();
         assert_eq!(
             shown.stdout, on_file,
-            "{name} differs; if that is wanted: UPDATE_HELP=1 cargo test -p app --test cli help"
+            "{name} differs; if that is wanted: UPDATE_HELP=1 cargo test -p capstan --test cli help"
         );
         expected.insert(name);
     }

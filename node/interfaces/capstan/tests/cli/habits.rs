@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use app::cli::Cli;
+use capstan::cli::Cli;
 use clap::CommandFactory;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::json;

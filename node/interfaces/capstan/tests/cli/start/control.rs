@@ -63,7 +63,7 @@ fn a_reload_changes_all_or_nothing() {
     place.write("capstan.toml", &off, 0o600);
     assert!(command(&place, &["reload"]).stdout.contains("changed: execution.audit_requests_per_s"));
 
-    place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,app=debug\""), 0o600);
+    place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,daemon=debug\""), 0o600);
     signal("-HUP", node.process.0.id());
     node.until("log.level");
     assert_eq!(command(&place, &["status", "--ready"]).code, 1);

@@ -27,9 +27,9 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use alloy_primitives::{Address, U256, address, hex, keccak256};
-use app::chain::history::RegisteredOperator;
-use app::chain::keyshares::Keyshares;
-use app::chain::keyshares::split::Committee;
+use capstan::chain::history::RegisteredOperator;
+use capstan::chain::keyshares::Keyshares;
+use capstan::chain::keyshares::split::Committee;
 use contracts_abi::{RegistryEvent, call, decode};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;

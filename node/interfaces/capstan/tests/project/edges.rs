@@ -9,7 +9,7 @@ use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 use test_support::workspace::SHIPPED;
 
 /// Parts of the program that nobody else is offered, whose errors are only ever printed.
-const PROGRAM: &[&str] = &["ceremony", "rewards", "daemon", "app"];
+const PROGRAM: &[&str] = &["ceremony", "rewards", "daemon", "capstan"];
 
 /// The crates that may use only these. Every rule and every service is here.
 const ONLY: &[(&str, &str)] = &[

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use duty::{DutyPhase, FailureReason, Warning};
 
 /// Regenerates the manual page.
-pub const COMMAND: &str = "UPDATE_REASONS=1 cargo test -p app --test project handbook";
+pub const COMMAND: &str = "UPDATE_REASONS=1 cargo test -p capstan --test project handbook";
 
 /// The whole page.
 #[must_use]
