@@ -25,5 +25,5 @@ export function anchorsOf(page) {
  */
 export function summaryOf(contents) {
   const lines = contents.split("\n").flatMap((line) => (line.startsWith("## ") ? ["", line.slice(1), ""] : (/^\* \[[^\]]+\]\([A-Z-]+\.md\)/.exec(line) ?? [])));
-  return ["# Summary", "", "[Contents](index.md)", ...lines, ""].join("\n").replace(/^# .*\n\n(?!\*|\[)/gm, "");
+  return ["# Summary", "", "[Contents](index.md)", ...lines, ""].join("\n");
 }

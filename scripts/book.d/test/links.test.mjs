@@ -7,8 +7,6 @@ import { repository } from "../../devnet.d/lib/layout.mjs";
 import { anchorsOf, linksOf, summaryOf } from "../markdown.mjs";
 
 const MANUAL = "deploy/manual";
-/** Names that the program prints, and that only lead to a section of another page. */
-const POINTERS = ["CREDENTIALS.md", "ODD-CLUSTERS.md"];
 
 const exists = (file) => existsSync(path.join(repository, file));
 const read = (file) => readFileSync(path.join(repository, file), "utf8");
@@ -44,5 +42,5 @@ test("every page that the program or a packaged file names exists", () => {
 
 test("the book has every page, once", () => {
   const chapters = linksOf(summaryOf(read(`${MANUAL}/README.md`))).map(({ file }) => file.replace("index", "README"));
-  assert.deepEqual([...chapters, ...POINTERS].sort(), pages.sort());
+  assert.deepEqual(chapters.sort(), pages.sort());
 });

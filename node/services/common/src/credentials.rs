@@ -73,5 +73,6 @@ pub(crate) fn with_advice(path: &Path, error: io::Error) -> io::Error {
         (true, Some(_)) => "check the unit's LoadCredential= for this name",
         (true, None) => "a systemd credential is there only while its unit runs, and for its user",
     };
-    io::Error::new(error.kind(), format!("{error}; {advice}: see CREDENTIALS.md in the manual"))
+    let section = "API-ACCESS.md#secrets-as-systemd-credentials";
+    io::Error::new(error.kind(), format!("{error}; {advice}: see {section} in the manual"))
 }
