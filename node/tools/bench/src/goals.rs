@@ -1,5 +1,5 @@
 //! The goals of all benchmarks. `RESULTS.md` lists them with their results, and a test holds it to this file.
-//! `YARDSTICKS.md` derives the limits that were first set in units of time.
+//! `YARDSTICKS.md` says where the limits come from.
 
 use crate::goal::Limit::{self, AtLeast, AtMost, Below};
 use crate::goal::{Goal, Kind};
