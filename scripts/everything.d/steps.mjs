@@ -50,7 +50,6 @@ const FULL_COUNTS = {
   ...Object.fromEntries(Object.keys(process.env).filter((name) => name.startsWith("CARGO_PROFILE_")).map((name) => [name, undefined])),
   CAPSTAN_COMMIT: undefined,
   CAPSTAN_INSTALL_FROM: undefined,
-  CAPSTAN_RELEASED: undefined,
   // With these, a test writes what it should compare.
   CAPSTAN_RECORD_CALLS: undefined,
   CAPSTAN_REWRITE_FIXTURES: undefined,

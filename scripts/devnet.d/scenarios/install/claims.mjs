@@ -1,5 +1,5 @@
 // What must hold of an installed node, whether it comes from the package or from the image.
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { NEWCOMER } from "../../judge/installed.mjs";
 import { repository } from "../../lib/layout.mjs";
@@ -17,9 +17,7 @@ import { run } from "../../network/debian/machine.mjs";
  * @property {() => unknown} start
  */
 
-const RELEASES = process.env.CAPSTAN_RELEASED_DATA ?? path.join(repository, "../shared/released");
-const WHOLE = path.join(RELEASES, "7183740/data-folder.tar.xz");
-const RELEASED = process.env.CAPSTAN_RELEASED ?? (existsSync(WHOLE) ? WHOLE : path.join(repository, "node/interfaces/capstan/tests/released/data/7183740.tar.xz"));
+const RELEASED = path.join(repository, "node/interfaces/capstan/tests/released/data/7183740.tar.xz");
 
 /**
  * Starts an installation with empty folders on the files of an earlier release. Their execution chain is gone, so the node gets no client for it.

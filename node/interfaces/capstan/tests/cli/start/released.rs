@@ -1,12 +1,11 @@
 //! A data directory of each release, against its rows as the bare storage engines read them.
 //!
-//! Each archive in `tests/released/data` has files of an operator of the local network, as that release left
-//! them. The first two lack their journals, which take ten times the rest; `migrations/journal/fixtures` has
-//! a small one of each.
+//! Each archive in `tests/released/data` has the files of an operator of the local network, as that release
+//! left them.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use redb::{ReadableDatabase, ReadableTable, TableDefinition, TableHandle};
@@ -20,7 +19,7 @@ use crate::calls;
 use crate::run::place;
 use crate::support::{Place, nowhere};
 
-pub const ARCHIVES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/data");
+const ARCHIVES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/data");
 pub const CONFIG: &str = "released/operator-1/capstan.toml";
 pub const DATA: &str = "released/operator-1/data";
 /// All releases ran on a local chain with these validators.
@@ -30,6 +29,19 @@ const CHECKSUM: usize = 4;
 
 /// Values by table and key.
 type Rows = BTreeMap<(String, Vec<u8>), Vec<u8>>;
+
+pub fn archive_of(commit: &str) -> PathBuf {
+    Path::new(ARCHIVES).join(format!("{commit}.tar.xz"))
+}
+
+/// All archives but the first two, whose journals are migrated, and which have tests of their own.
+pub fn later_archives() -> Vec<PathBuf> {
+    let first = ["7183740", "b42f238f"].map(archive_of);
+    let all = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path());
+    let later: Vec<_> = all.filter(|archive| !first.contains(archive)).collect();
+    assert!(later.contains(&archive_of("9da2ae96")), "{later:?}");
+    later
+}
 
 pub fn untar(archive: &Path, into: &Path) {
     fs::create_dir_all(into).unwrap();
@@ -164,13 +176,11 @@ pub fn assert_all_kept(old: &Path, data: &Path) {
     let signed = rows_of(HistoryTable::ALL, |table| history.rows(table, &[]).unwrap());
     assert_whole("history", &redb_rows(&old.join("history.redb")), &signed);
     assert_whole("registry", &sled_rows(&old.join("registry")), &registry_rows(data));
-    if old.join("journal").exists() {
-        assert_whole("journal", &sled_rows(&old.join("journal")), &journal_rows(data));
-    }
+    assert_whole("journal", &sled_rows(&old.join("journal")), &journal_rows(data));
 }
 
 /// The node of an archive starts, and loses nothing.
-pub fn opens_whole(archive: &Path) {
+fn opens_whole(archive: &Path) {
     eprintln!("{}", archive.display());
     let (untouched, place) = (unpack(archive), unpack(archive));
     let mut node = start(&place, &beacon_of(&place));
@@ -188,17 +198,15 @@ pub fn opens_whole(archive: &Path) {
 }
 
 #[test]
-fn the_data_of_every_release_opens_whole() {
-    let archives: Vec<_> = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path()).collect();
-    assert!(archives.len() >= 4, "{archives:?}");
-    for archive in archives {
+fn the_later_releases_open_whole() {
+    for archive in later_archives() {
         opens_whole(&archive);
     }
 }
 
 #[test]
 fn commands_on_a_stopped_node_keep_their_exit_codes_and_fields() {
-    let place = unpack(&Path::new(ARCHIVES).join("0ad72088.tar.xz"));
+    let place = unpack(&archive_of("0ad72088"));
     let (beacon, address) = (beacon_of(&place), place.address.to_string());
     let config = fs::read_to_string(place.path(CONFIG)).unwrap();
     let config = config

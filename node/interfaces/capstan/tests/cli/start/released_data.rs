@@ -1,31 +1,16 @@
-//! Whole data directories that earlier releases wrote, against their rows as the bare storage engines read
-//! them.
-//!
-//! They are too large for the repository, which has small ones in `tests/released/data`.
-//! `CAPSTAN_RELEASED_DATA` names a directory with `COMMIT/data-folder.tar.xz` of each release. Without them
-//! these tests fail; `scripts/test` leaves them out then, and says so.
+//! The data of releases through a migration that is killed, and their backups and snapshots.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 use super::released::*;
-use super::released_values::keeps_its_values;
 use super::{MAX_WAIT, Node};
 use crate::support::Place;
 
-fn archive(commit: &str) -> PathBuf {
-    let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../shared/released");
-    let all = std::env::var("CAPSTAN_RELEASED_DATA").unwrap_or_else(|_| beside.to_owned());
-    let archive = Path::new(&all).join(commit).join("data-folder.tar.xz");
-    assert!(archive.exists(), "no data of release {commit}: set CAPSTAN_RELEASED_DATA to an absolute path");
-    archive
-}
-
 fn unpacked(commit: &str) -> Place {
-    unpack(&archive(commit))
+    unpack(&archive_of(commit))
 }
 
 /// The API's routes that answer a GET, and end.
@@ -105,16 +90,6 @@ fn the_second_release_opens_whole() {
 }
 
 #[test]
-fn the_third_release_opens_whole() {
-    opens_whole(&archive("0ad72088"));
-}
-
-#[test]
-fn the_fourth_release_opens_whole() {
-    opens_whole(&archive("5cfcd341"));
-}
-
-#[test]
 fn a_released_backup_is_restored_whole() {
     let place = unpacked("b42f238f");
     let (parts, data) = (place.path("parts"), place.path(DATA));
@@ -139,17 +114,9 @@ fn a_released_backup_is_restored_whole() {
 }
 
 #[test]
-fn released_rewards_and_duties_keep_their_values() {
-    for commit in ["0ad72088", "5cfcd341"] {
-        let (epochs, duties) = keeps_its_values(&archive(commit));
-        assert!(epochs >= 6 && duties > 96, "{commit}: {epochs} epochs, {duties} duties");
-    }
-}
-
-#[test]
 fn the_later_releases_backups_lack_nothing() {
-    for commit in ["0ad72088", "5cfcd341", "9da2ae96"] {
-        let place = unpacked(commit);
+    for archive in later_archives() {
+        let place = unpack(&archive);
         fs::remove_dir_all(place.path(DATA)).unwrap();
         assert_eq!(place.json(&["restore", "released/backup.tar", "--config", CONFIG])["missing"], json!([]));
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::released::{ARCHIVES, DATA, journal_rows, unpack};
+use super::released::{DATA, journal_rows, later_archives, unpack};
 use crate::support::Place;
 
 /// `answer` has every value of `released`, in the same place. It may have more fields.
@@ -81,9 +81,6 @@ fn rewards_keep_their_values(place: &Place) -> usize {
 
 /// Compares the duties of every eighth slot, and returns how many.
 fn duties_keep_their_values(place: &Place) -> usize {
-    if !place.path(DATA).join("journal").exists() {
-        return 0;
-    }
     let rows = journal_rows(&place.path(DATA)).into_iter().filter(|((table, _), _)| table == "duties");
     let stored: Vec<Value> = rows.map(|(_, row)| serde_json::from_slice(&row).unwrap()).collect();
     let mut compared = 0;
@@ -100,15 +97,16 @@ fn duties_keep_their_values(place: &Place) -> usize {
 }
 
 /// Returns how many epochs and how many duties were compared.
-pub fn keeps_its_values(archive: &Path) -> (usize, usize) {
+fn keeps_its_values(archive: &Path) -> (usize, usize) {
     eprintln!("{}", archive.display());
     let place = unpack(archive);
     (rewards_keep_their_values(&place), duties_keep_their_values(&place))
 }
 
 #[test]
-fn the_data_of_every_release_gives_the_values_that_it_gave() {
-    let archives = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path());
-    let compared: Vec<_> = archives.map(|archive| keeps_its_values(&archive)).collect();
-    assert!(compared.iter().any(|(epochs, duties)| *epochs >= 6 && *duties > 96), "{compared:?}");
+fn the_later_releases_give_the_values_that_they_gave() {
+    let compared: Vec<_> = later_archives().iter().map(|archive| keeps_its_values(archive)).collect();
+    assert!(compared.iter().all(|(epochs, duties)| *epochs > 0 && *duties > 0), "{compared:?}");
+    let long = compared.iter().filter(|(epochs, duties)| *epochs >= 6 && *duties > 96);
+    assert!(long.count() >= 2, "{compared:?}");
 }
