@@ -73,9 +73,8 @@ signer:
   # The nodes, as `from` of a NetworkPolicy.
   from: []
   refuseExits: false
-  # Unaudited; see PERFORMANCE.md. plainBlst overrides it.
+  # Unaudited; see PERFORMANCE.md.
   fastArithmetic: false
-  plainBlst: false
 
 drain:
   # A stop waits for so many slots without a proposal, but no longer than the timeout. Pods are given 40 s more than that.

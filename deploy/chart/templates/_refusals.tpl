@@ -113,7 +113,7 @@
 {{- else if not $secrets.operatorKey }}
 {{- $faults = append $faults "no operator key: make a Secret with operator.json and operator.pass, and name it in secrets.operatorKey" }}
 {{- end }}
-{{- if or .Values.signer.from .Values.signer.refuseExits .Values.signer.fastArithmetic .Values.signer.plainBlst }}
+{{- if or .Values.signer.from .Values.signer.refuseExits .Values.signer.fastArithmetic }}
 {{- $faults = append $faults "the values under signer have no effect on a node: set them in the signer's release" }}
 {{- end }}
 

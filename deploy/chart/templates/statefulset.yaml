@@ -113,9 +113,6 @@ spec:
             {{- if .Values.signer.fastArithmetic }}
             - --fast-arithmetic
             {{- end }}
-            {{- if .Values.signer.plainBlst }}
-            - --plain-blst
-            {{- end }}
           {{- else }}
           # A StatefulSet restarts after every exit code. /tmp lasts as long as the pod, so after code 3 only a new pod runs the node.
           args: [run, --config, capstan.toml, --halt-file=/tmp/halted]

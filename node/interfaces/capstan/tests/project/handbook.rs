@@ -4,48 +4,45 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use capstan::config::{KEYS, Layers, load};
 use capstan::ledger::reasons;
+use daemon::config::{KEYS, Layers, load};
 use duty::{FailureReason, Warning};
 
 fn handbook() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../deploy")
 }
 
+/// A copy of the example would keep a default that a later release changes, or a setting that it removes.
 #[test]
-fn the_example_configuration_loads_and_holds_every_setting_with_its_default() {
-    let file = handbook().join("capstan.example.toml");
-    let layers = Layers { file: Some(file.clone()), environment: Vec::new(), flags: Vec::new() };
-    let loaded = load(&layers).unwrap();
-    let text = fs::read_to_string(&file).unwrap();
-    let without = Layers {
-        file: None,
-        environment: [
-            "EXECUTION__URLS=http://127.0.0.1:1",
-            "BEACON__URLS=http://127.0.0.1:1",
-            "OPERATOR__KEY_FILE=k",
-            "NETWORK__NAME=mainnet",
-        ]
-        .iter()
-        .filter_map(|pair| pair.split_once('='))
-        .map(|(name, value)| (format!("CAPSTAN__{name}"), value.to_owned()))
-        .collect(),
-        flags: Vec::new(),
+fn the_example_configuration_loads_and_sets_no_default() {
+    let layers = Layers { file: Some(handbook().join("capstan.example.toml")), ..Layers::default() };
+    let rows = load(&layers).unwrap().rows;
+    let set: Vec<_> = rows.iter().filter(|row| row.source != "default").map(|row| row.key).collect();
+    let needed =
+        ["network.name", "execution.urls", "beacon.urls", "operator.key_file", "operator.password_file"];
+    assert_eq!(set, needed);
+}
+
+/// The value that the example shows for a setting, commented out or not.
+fn shown<'a>(example: &'a str, path: &str) -> Option<&'a str> {
+    let (section, name) = match path.split_once('.') {
+        Some((section, name)) => (example.split_once(&format!("\n[{section}]\n"))?.1, name),
+        None => (example, path),
     };
-    let defaults = load(&without).unwrap().rows;
+    let start = format!("{name} = ");
+    let mut lines = section.lines().take_while(|line| !line.starts_with('['));
+    lines.find_map(|line| line.trim_start_matches("# ").strip_prefix(start.as_str()))
+}
+
+#[test]
+fn the_example_configuration_shows_every_setting_with_its_default() {
+    let example = fs::read_to_string(handbook().join("capstan.example.toml")).unwrap();
     for key in KEYS {
-        let name = key.path.rsplit('.').next().unwrap();
-        assert!(
-            text.lines().any(|line| line.trim_start_matches("# ").starts_with(&format!("{name} = "))),
-            "{name} is missing"
-        );
-        if key.default.is_none() || matches!(key.kind, capstan::config::Kind::Path) {
-            continue;
+        let value = shown(&example, key.path).unwrap_or_else(|| panic!("{} is missing", key.path));
+        // A list that is empty by default may show an example.
+        if let Some(default) = key.default.filter(|default| !default.is_empty()) {
+            assert_eq!(value.trim_matches('"'), default, "{}", key.path);
         }
-        let value = |rows: &[capstan::config::Row]| {
-            rows.iter().find(|row| row.key == key.path).map(|row| row.value.clone())
-        };
-        assert_eq!(value(&loaded.rows), value(&defaults), "{}", key.path);
     }
 }
 
