@@ -35,10 +35,7 @@ use staking::chain::beacon::Beacon;
 use tokio_util::task::AbortOnDropHandle;
 use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
-/// Earlier path of [`crate::node::Known`].
-#[doc(hidden)]
-pub use crate::node::Known;
-use crate::node::RunningNode;
+use crate::node::{Known, RunningNode};
 pub use crate::readiness::fork_reason;
 use crate::tasks::accounting::operator_ids;
 use crate::{checkpoints, disks, reach, readiness, slashings};

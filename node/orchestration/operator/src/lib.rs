@@ -22,7 +22,6 @@ mod clock;
 mod committee;
 mod conductor;
 mod drops;
-mod earlier_names;
 mod intake;
 mod ledger;
 mod observer;
@@ -79,17 +78,3 @@ pub mod block_rounds {
     pub use crate::committee::blocks::round_times::RoundDeadlines;
     pub use crate::committee::duties::deadlines::cutoff_round;
 }
-
-/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    BeaconTimes as ChainWitness, ConditionCause as Cause, CpuLag as Lag, DoppelgangerStatus as Observation,
-    DuplicateInstance as SecondCopy, DutyCounts as Balance, DutyOutcomes as Results,
-    ExceededLimit as ReachedBound, FieldDiff as Difference, JustifiedEpoch as Justified,
-    ObserverInputs as ObserverParts, OperatorIdentity as Identity, OperatorInputs as Parts,
-    OperatorKeyLookup as SignerKeys, OperatorService as Conductor, ProposalConfig as Proposals,
-    RegistrationMismatch as Disagreement, RegistryFreshness as Freshness, RegistrySnapshot as Directory,
-    SafetyConfig as Safety, SelectedValidators as Selected, ShareLoader as Armory,
-    SnapshotBuilder as Surveyor, UnusableShare as Unusable, ValidationQueues as Gate,
-    ValidatorCondition as Condition, ValidatorSelection as Selection, validate_gossip as validate_signed,
-};

@@ -16,10 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{InsertOutcome as Insert, PartialsCollector as Collector, SignatureId as SignatureSlot};
-
 /// Identifies a validator's signature, and the partial signatures that it is recombined from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SignatureId {

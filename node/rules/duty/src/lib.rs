@@ -22,7 +22,6 @@ mod bundle;
 pub mod collector;
 pub mod committee;
 mod consensus;
-mod earlier_names;
 mod quotas;
 pub mod reason;
 pub mod recombine;
@@ -50,12 +49,3 @@ pub use runner::Runner;
 pub use setup::CommonSetup;
 pub use step::{DutyEnd, Effect, Input, Milestone, Outcome, Stage, Step};
 pub use warning::Warning;
-
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    AnyBeaconVote as Vote, BeaconVoteCheck as VoteCheck, BufferQuotas as Quotas, CommitteeSetup as Setup,
-    CommitteeSubmission as VoteSubmission, DutyEnd as End, LocalAttestationData as OwnView,
-    RecombineResult as Recombined, SigningResult as Signed, WithholdReason as Withheld,
-    recombine_with_keys as recombine_each,
-};

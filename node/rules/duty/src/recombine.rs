@@ -14,10 +14,6 @@ use types::{OperatorId, PublicKeyBytes, Root, SignatureBytes, ValidatorIndex};
 
 use crate::collector::SignatureId;
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{RecombineResult as Recombined, recombine_with_keys as recombine_each};
-
 /// One validator's BLS public key and the public keys of its key shares, parsed for signature verification.
 #[derive(Debug, Clone)]
 pub struct ValidatorKeys {

@@ -13,10 +13,6 @@ use types::{OperatorId, Root, Round};
 
 use crate::ProcessingMessage;
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::MessageContainer as Container;
-
 /// Maximum number of messages of one type that a QBFT instance stores.
 pub const MAX_MESSAGES: usize = 512;
 

@@ -74,33 +74,3 @@ pub use message::{ProcessingMessage, UnsignedMessage, Value};
 pub use ports::{LeaderSelector, SignatureVerifier, ValueCheck};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
-
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    LeaderSelector as Leader, MessageContainer as Container, SignatureVerifier as VerifySigner,
-    UnsignedMessage as Unsigned, without_unused_full_data as without_idle_data,
-};
-
-types::renamed_methods! { MessageContainer:
-    above => messages_above_round(self: &Self, round: types::Round) -> impl Iterator<Item = &std::sync::Arc<ProcessingMessage>>;
-    of_round => round_messages(self: &Self, round: types::Round) -> &[std::sync::Arc<ProcessingMessage>];
-    add_first => add_if_new_signer(self: &mut Self, message: std::sync::Arc<ProcessingMessage>) -> bool;
-    same_content => identical_messages(self: &Self, like: &ProcessingMessage) -> container::UniqueSigners<'_>;
-}
-
-types::renamed_methods! { Committee:
-    own => own_id(self: &Self) -> types::OperatorId;
-}
-
-types::renamed_methods! { ProcessingMessage:
-    qbft => qbft_message(self: &Self) -> &types::QbftMessage;
-}
-
-types::renamed_methods! { UnsignedMessage:
-    signed => with_signature(self: Self, signer: types::OperatorId, signature: types::RsaSignature) -> types::SignedSsvMessage;
-}
-
-types::renamed_methods! { State:
-    prepared => last_prepared(self: &Self) -> Option<(types::Round, &Value)>;
-}

@@ -34,7 +34,6 @@ pub mod preset;
 pub mod progressive;
 pub mod receipts;
 pub mod refusal;
-mod renamed;
 pub mod role;
 pub mod rules;
 pub mod share;

@@ -73,7 +73,3 @@ pub use node::slashing_stream::{HeardSlashing, Slashings};
 pub use node::state::version;
 pub use node::status::{NodeStatus, Note, Status, Trouble};
 pub use nodes::{BeaconNodes, ConnectError};
-
-/// Earlier path of [`common::time::unix_micros`].
-#[doc(hidden)]
-pub use common::time::unix_micros;

@@ -87,9 +87,5 @@ pub use storage::db::LogPlace;
 pub use storage::moves::Move;
 pub use storage::origin::{Finding, Milestone, Origin};
 
-/// Earlier name of [`HistoryVersion`].
-#[doc(hidden)]
-pub use HistoryVersion as HistoryMark;
-
 #[cfg(test)]
 mod tests;

@@ -68,10 +68,6 @@ use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{FloorStatus as Certainty, WatermarkFloor as Floor};
-
 /// The minimum source epoch, target epoch and slot to which a key share's slashing protection watermarks are
 /// raised when it is loaded. This rules out conflicts with anything that another host, or the validator's
 /// previous operators, may have signed.

@@ -14,14 +14,6 @@ use crate::history::{self, SlashingDbTxn, WatermarksRow, decode_last_slot, decod
 use crate::vault::Vault;
 use crate::watch::{self, WatchRow};
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    FencedWriter as Fence, ReplicatedRow as SharedRow, force_leave_group as abandon,
-    last_consensus_slot as last_consensus, leave_group as leave, may_lack_history as may_be_incomplete,
-    merge_replicated_rows as merge, replicated_rows as rows, replication_position as position,
-};
-
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a key in the standby group's shared database identifies the kind of row.
 const WATERMARKS: u8 = b'm';

@@ -261,16 +261,6 @@ pub struct ShareReport {
     pub slashable_pairs: usize,
 }
 
-/// Deprecated alias of [`ShareReport`], kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use ShareReport as ShareAccount;
-
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    import_and_set_genesis as import_and_bind, share_reports as show, stored_genesis_root as chain,
-};
-
 /// Returns a report for display on every key share in the slashing protection database: its watermarks and
 /// recent attestations.
 ///

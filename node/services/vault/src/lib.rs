@@ -60,7 +60,6 @@
 mod arming;
 mod backup;
 mod brake;
-mod earlier_names;
 mod error;
 mod exits;
 #[cfg(feature = "faulty-disk")]
@@ -100,17 +99,6 @@ pub use served::{MAX_SERVED_SHARES, Session, SignerVault};
 pub use sign::ShareSignature;
 pub use stopwatch::{SigningIo, SigningIoTimer};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
-
-/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    ConsensusStart as Consensus, FloorStatus as Certainty, HistoryVersion as HistoryMark,
-    LoadError as ArmError, LoadReason as Arming, NonSlashable as Object,
-    NonSlashableRequest as ObjectRequest, PendingSignatures as Answers, RemoteSigning as Remote,
-    SecretShare as ArmShare, ShareSignature as Signed, SignRefusal as Refused, SignerId as Signer,
-    SignerVault as ServedVault, SigningRootCache as SigningRoots, WatermarkFloor as Floor,
-    Watermarks as Marks,
-};
 
 #[cfg(test)]
 mod tests;

@@ -55,14 +55,6 @@ pub enum RuleViolation {
     },
 }
 
-/// Deprecated alias of [`RuleViolation`], kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use RuleViolation as Breach;
-
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{check_attestation as attestation, check_block as block};
-
 /// Runs the EIP-3076 slashing check of an attestation against a key share's watermarks. `recorded` is `true`
 /// if the database already holds an attestation with the same signing root.
 ///

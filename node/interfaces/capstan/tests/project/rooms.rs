@@ -67,8 +67,8 @@ fn hold(folder: &str, floors: Floors) {
     for file in files {
         let inside = file.strip_prefix(&src).unwrap().with_extension("");
         let own = inside.iter().next().unwrap().to_str().unwrap().to_owned();
-        // The crate's root, and the aliases of what it exports. No room may use either.
-        if own == "lib" || own == "earlier_names" {
+        // The crate's root, which no room may use.
+        if own == "lib" {
             continue;
         }
         let Some(own_floor) = floor(&own) else {

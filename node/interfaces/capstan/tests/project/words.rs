@@ -18,18 +18,14 @@ const RELEASED: [&str; 3] = ["second_copy", ".patience", " patience:"];
 /// "Mark" is retired as a noun only, which it is after one of these words. The "s" is that of "share's".
 const BEFORE_A_NOUN: [&str; 10] = ["a", "the", "its", "their", "s", "of", "no", "share", "let", "struct"];
 
-/// A renamed public item keeps its old name in a paragraph that starts with one of these.
-const ALIASES: [&str; 3] = ["/// Earlier name", "/// Deprecated alias", "renamed_methods!"];
-
 fn sources(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let paths = paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
 }
 
-/// Lists the lines of the product for which `fault` returns something. It is also told whether the line
-/// belongs to an alias.
-fn faults(fault: impl Fn(&str, bool) -> Option<String>) -> Vec<String> {
+/// Lists the lines of the product for which `fault` returns something.
+fn faults(fault: impl Fn(&str) -> Option<String>) -> Vec<String> {
     let outside =
         ["contracts-abi/src", "contracts-abi/tests", "migrations"].map(|path| repository().join(path));
     let crates = crates(&SHIPPED).into_iter().chain(outside);
@@ -40,10 +36,8 @@ fn faults(fault: impl Fn(&str, bool) -> Option<String>) -> Vec<String> {
     let mut found = Vec::new();
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
-        let mut is_alias = false;
         for (number, line) in (1..).zip(text.lines()) {
-            is_alias = ALIASES.iter().any(|start| line.contains(start)) || (is_alias && !line.is_empty());
-            found.extend(fault(line, is_alias).map(|why| format!("{}:{number}: {why}", file.display())));
+            found.extend(fault(line).map(|why| format!("{}:{number}: {why}", file.display())));
         }
     }
     found
@@ -78,7 +72,7 @@ fn retired_word(line: &str) -> Option<String> {
 fn comments_are_no_wider_than_the_code() {
     let mut settings = include_str!("../../../../../.rustfmt.toml").lines();
     let width: usize = settings.find_map(|line| line.strip_prefix("max_width = ")).unwrap().parse().unwrap();
-    let found = faults(|line, _| {
+    let found = faults(|line| {
         let columns = line.chars().count();
         (line.trim_start().starts_with("//") && columns > width).then(|| format!("{columns} columns"))
     });
@@ -87,7 +81,7 @@ fn comments_are_no_wider_than_the_code() {
 
 #[test]
 fn retired_words_stay_out_of_comments_and_names() {
-    let found = faults(|line, is_alias| retired_word(line).filter(|_| !is_alias));
+    let found = faults(retired_word);
     assert!(found.is_empty(), "{found:#?}");
 }
 

@@ -36,12 +36,6 @@ use crate::schedule::plan::{self, DutyPlan, PlanInputs};
 use crate::state::directory::RegistrySnapshot;
 use crate::state::heads::SeenHead;
 
-/// Deprecated aliases of renamed types, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    BeaconQuery as Question, DryRunResults as Tally, FailureStats as Cause, ResponseStats as Answers,
-};
-
 /// Maximum number of a slot's decided values that are checked concurrently. The rest stay queued.
 const MAX_CONCURRENT_CHECKS: usize = 256;
 

@@ -65,12 +65,6 @@ pub trait Lease: Send + Sync {
     ) -> Pin<Box<dyn Future<Output = Vec<SignedProposerPreferences>> + Send + '_>> {
         Box::pin(async { Vec::new() })
     }
-
-    /// Deprecated alias of [`Self::on_duplicate_instance`], for callers only.
-    #[doc(hidden)]
-    fn heard_second_copy(&self) {
-        self.on_duplicate_instance();
-    }
 }
 
 /// The slots in which this process is the active member of its standby group.

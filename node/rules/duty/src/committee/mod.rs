@@ -72,16 +72,6 @@ pub use request::{
 pub use restore::RunnerSnapshot;
 pub use setup::{AttestationIndex, CommitteeSetup};
 
-#[cfg(feature = "restore")]
-#[doc(hidden)]
-pub use self::RunnerSnapshot as Progress;
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    AnyBeaconVote as Vote, BeaconVoteCheck as VoteCheck, CommitteeSetup as Setup,
-    CommitteeSubmission as VoteSubmission, LocalAttestationData as OwnView, SigningResult as Signed,
-};
-
 /// The progress of one validator's unfinished attestation or sync committee duty. It determines the failure
 /// reason if the duty expires.
 #[derive(Debug, Clone, Copy, Default)]

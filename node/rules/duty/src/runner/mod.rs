@@ -103,19 +103,6 @@ use outcome::PendingDuty;
 use own_block::OwnBlock;
 use value::SelectedAggregator;
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    AggregatorCandidate as Claim, AggregatorSelector as Selection, DutySpec as Plan,
-    DutyValueCheck as DutyCheck, FetchRequest as Fetch, FetchedData as Fetched, PreviousDuty as Past,
-    SelectionScope as Subject, ShareSignRequest as ShareRequest, SignTask as ShareTask,
-    Signable as ShareObject, SignedDutyMessage as SignedShareObject, SpecAggregatorSelector as ByProof,
-    ValueCheckContext as Facts, VersionedAggregate as AggregateObject,
-};
-#[cfg(feature = "restore")]
-#[doc(hidden)]
-pub use self::{RunnerSnapshot as Progress, StoredSignature as Held};
-
 /// The runner of one block proposal, aggregation, sync contribution, builder registration or voluntary exit.
 #[derive(Debug)]
 pub struct Runner {

@@ -41,13 +41,6 @@ use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
-/// Deprecated aliases of renamed items, kept for compatibility with earlier releases.
-#[doc(hidden)]
-pub use self::{
-    MAX_AUTHORISATIONS as MOST_AUTHORISATIONS, MAX_PREFERENCES as MOST_PREFERENCES,
-    SignOnlyRunner as SignOnly, SignOnlySetup as Setup,
-};
-
 /// Maximum number of different proposer preferences messages that gossip validation accepts from one operator
 /// for one block proposal.
 pub const MAX_PREFERENCES: usize = 4;

@@ -1,7 +1,7 @@
 //! `scripts/bench validation`: gossip of the main network from bytes to verdict, against nothing but the RSA
 //! verifications in it.
 //!
-//! Ours is the one way that a message takes in the node ([`operator::validate_signed`]): rules, signatures
+//! Ours is the one way that a message takes in the node ([`operator::validate_gossip`]): rules, signatures
 //! with parsed keys, memory of what was seen, on one thread. The other way verifies the same signatures with
 //! the same keys in the same order, its digests and signatures laid out beforehand. In each run both go over
 //! all messages of the corpus, a piece of some 20 ms each in turns; ours begins anew with an empty memory,

@@ -14,7 +14,7 @@ async fn proposes(unknown_heads: u8, next_leader_heard: Option<u64>) -> bool {
     let node = beacon_node(public(50)).await;
     let mut world = World::beside(&node.url, DoppelgangerHandle::default()).await;
     let mut peer = Witness::of(&mut world).await;
-    let newest = || BeaconTimes::of(&world.context.beacon.status()).newest_block;
+    let newest = || BeaconTimes::from_status(&world.context.beacon.status()).newest_block;
     until("the beacon node has told its head", async || newest().is_some()).await;
     assert!(newest() < Some(world.slot.saturating_sub(2)));
     for age in 1..=unknown_heads {

@@ -12,7 +12,6 @@ pub(super) struct Group {
     is_held: Mutex<bool>,
     last_claim: Mutex<Option<SlotClaim>>,
     heard: Mutex<Vec<Slot>>,
-    duplicates: Mutex<usize>,
 }
 
 impl Lease for Group {
@@ -36,9 +35,7 @@ impl Lease for Group {
         self.heard.lock().unwrap().push(slot);
     }
 
-    fn on_duplicate_instance(&self) {
-        *self.duplicates.lock().unwrap() += 1;
-    }
+    fn on_duplicate_instance(&self) {}
 }
 
 fn claim(slot: u64) -> SlotClaim {
@@ -98,12 +95,4 @@ async fn a_committee_duty_is_reported_once_and_from_more_operators_of_one_commit
     assert_eq!(heard(1, 3, 20), [Slot(20)]);
     assert_eq!([heard(1, 2, 20), heard(1, 4, 20)], [[]; 2]);
     assert_eq!(heard(2, 4, 22), [Slot(22)], "who spoke early is remembered");
-}
-
-/// Deprecated aliases stay callable.
-#[test]
-fn the_released_name_still_reports_a_duplicate_instance() {
-    let group = Group::default();
-    group.heard_second_copy();
-    assert_eq!(*group.duplicates.lock().unwrap(), 1);
 }
