@@ -398,7 +398,7 @@ impl BeaconNodes {
     where
         F: Future<Output = Result<T, CallError>>,
     {
-        let question = |belief| Question::survey(belief, self.budget(call).patience);
+        let question = |belief| Question::survey(belief, self.budget(call).hedge_delay);
         Ok(self.panel(call, None, question)?.read(ask).await?)
     }
 

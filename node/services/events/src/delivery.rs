@@ -41,7 +41,7 @@ pub struct Subscriber {
     /// Refusals after which an event becomes a dead letter.
     pub attempts: u32,
     /// Minimum time to retry an event, beyond `attempts`, if the target may be at fault.
-    pub patience: Duration,
+    pub min_retry_time: Duration,
     /// Delay after the first failure; doubles with each further one.
     pub retry: Duration,
     /// Where the events go.

@@ -12,8 +12,8 @@ const RETIRED: [(&str, &str); 3] = [
     ("the reference", "the Go node, or ssv-spec"),
 ];
 
-/// Released names: the setting `second_copy`, and public fields of `beacon` and `events`.
-const RELEASED: [&str; 3] = ["second_copy", ".patience", " patience:"];
+/// A setting that has a retired word in its name.
+const SETTING: &str = "second_copy";
 
 /// "Mark" is retired as a noun only, which it is after one of these words. The "s" is that of "share's".
 const BEFORE_A_NOUN: [&str; 10] = ["a", "the", "its", "their", "s", "of", "no", "share", "let", "struct"];
@@ -59,7 +59,7 @@ fn words(line: &str) -> String {
 }
 
 fn retired_word(line: &str) -> Option<String> {
-    let words = words(&RELEASED.iter().fold(line.to_owned(), |line, name| line.replace(name, "")));
+    let words = words(&line.replace(SETTING, ""));
     let is_noun = |before| ["mark", "marks"].iter().any(|mark| words.contains(&format!(" {before} {mark} ")));
     if BEFORE_A_NOUN.iter().any(is_noun) {
         return Some("for \"mark\", write watermark".to_owned());

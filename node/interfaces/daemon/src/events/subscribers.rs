@@ -161,7 +161,7 @@ impl Entry {
             filter: filter.parse()?,
             start: self.start.as_deref().unwrap_or("now").parse().context("start")?,
             attempts: self.attempts.unwrap_or(8),
-            patience: Duration::from_secs(u64::from(hours) * 3600),
+            min_retry_time: Duration::from_secs(u64::from(hours) * 3600),
             retry: millis("retry_ms", self.retry_ms.unwrap_or(1_000))?,
             target,
         })
@@ -288,7 +288,7 @@ mod tests {
 
     #[test]
     fn a_broken_receiver_is_waited_for_unless_attempts_alone_is_set() {
-        let hours = |keys| changed("start", keys).unwrap()[0].patience.as_secs() / 3600;
+        let hours = |keys| changed("start", keys).unwrap()[0].min_retry_time.as_secs() / 3600;
         assert_eq!(["#", "attempts = 2 #", "attempts = 2\nretry_hours = 5 #"].map(hours), [72, 0, 5]);
     }
 

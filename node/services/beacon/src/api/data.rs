@@ -72,7 +72,7 @@ impl BeaconNodes {
         let is_target = slot.get().is_multiple_of(spec.preset.slots_per_epoch()) && heads.contains(&slot);
         if agreement == 1 || !is_target {
             let sole = source.filter(|_| agreement == 1);
-            let held = if sole.is_some() { budgets.data.patience } else { budgets.choice };
+            let held = if sole.is_some() { budgets.data.hedge_delay } else { budgets.choice };
             return Ok(Hold::new(slot, if source.is_some() { now + held } else { now }, sole));
         }
         // Keep a quarter of the budget to fetch.

@@ -236,7 +236,7 @@ impl BeaconNodes {
         let is_fixed_late =
             call == Call::ProposerDuties && self.spec(call)?.forks.at(epoch) < BeaconFork::Fulu;
         let fixed_in = if is_fixed_late { epoch } else { epoch.saturating_sub(1) };
-        let question = |belief| Question::duties(belief, fixed_in, self.budget(call).patience);
+        let question = |belief| Question::duties(belief, fixed_in, self.budget(call).hedge_delay);
         let chosen = self.panel(call, None, question)?.choose(ask, basis, is_same).await?;
         chosen.best.into_iter().map(|(_, duties)| duties).next().ok_or_else(|| self.no_usable_node(call))
     }

@@ -96,7 +96,7 @@ pub(crate) async fn submit_to_all(
     for node in nodes {
         // One attempt is enough for a node that is known to be down, unless all are.
         let is_spared = is_any_there && node.health().is_lost();
-        let budget = if is_spared { Budget { patience: budget.total, ..budget } } else { budget };
+        let budget = if is_spared { Budget { hedge_delay: budget.total, ..budget } } else { budget };
         let (tell, request, supervision) = (tell.clone(), Arc::clone(&request), Arc::clone(supervision));
         tokio::spawn(async move {
             let sending = request.send(&node, call, budget, deadline);
@@ -156,7 +156,7 @@ async fn submit(
         // The caller retries relay failures, after a delay.
         let is_hiccup =
             error.is_gateway_error() && failures < MAX_GATEWAY_RETRIES && call != Call::RegisterValidators;
-        let pause = budget.patience.saturating_mul(2_u32.saturating_pow(failures.min(DOUBLINGS)));
+        let pause = budget.hedge_delay.saturating_mul(2_u32.saturating_pow(failures.min(DOUBLINGS)));
         if !(error.is_transport() || is_hiccup) || Instant::now() + pause >= deadline {
             return Err(error);
         }

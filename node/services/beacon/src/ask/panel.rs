@@ -81,7 +81,7 @@ impl Panel {
         };
         let ids = self.nodes.iter().map(|node| node.id).collect();
         let Outcome { accepted, equals, refused, failures, slow } =
-            choose(&self.question, ids, self.budget.patience, ask, until_head, is_same).await;
+            choose(&self.question, ids, self.budget.hedge_delay, ask, until_head, is_same).await;
         for node in slow.into_iter().filter_map(node).filter(|_| self.call.tells_latency()) {
             node.health().note_slow(began.elapsed());
         }

@@ -198,7 +198,7 @@ pub struct Budget {
     /// How long to wait for one beacon node before also asking the next. The first request is not cancelled;
     /// the first response wins. For submissions, which go to all nodes at once, it is the delay before a
     /// dropped connection is retried.
-    pub patience: Duration,
+    pub hedge_delay: Duration,
 }
 
 /// Time limits for every kind of call, and background task intervals.
@@ -252,23 +252,23 @@ impl Budgets {
         let floor = Duration::from_millis(500);
         let common = Budget {
             total: (slot * 5 / 12).max(floor),
-            patience: (slot / 12).max(Duration::from_millis(100)),
+            hedge_delay: (slot / 12).max(Duration::from_millis(100)),
         };
         Self {
             // After a third of a slot an attestation gradually loses value; a silent node delays it by 1/48
             // slot.
             data: Budget {
                 total: (slot / 3).max(floor),
-                patience: (slot / 48).max(Duration::from_millis(50)),
+                hedge_delay: (slot / 48).max(Duration::from_millis(50)),
             },
             choice: (slot / 24).max(Duration::from_millis(50)),
             // As long as a block is useful: a node that timed out earlier and was retried would build two.
-            block: Budget { total: (slot / 2).max(floor), patience: (slot / 6).max(floor / 2) },
+            block: Budget { total: (slot / 2).max(floor), hedge_delay: (slot / 6).max(floor / 2) },
             keep_up: slot * 32,
-            submit: Budget { total: (slot * 5 / 12).max(floor), patience: Duration::from_millis(100) },
+            submit: Budget { total: (slot * 5 / 12).max(floor), hedge_delay: Duration::from_millis(100) },
             common,
             duties: Budget { total: Duration::from_secs(60), ..common },
-            bulk: Budget { total: Duration::from_secs(60), patience: slot },
+            bulk: Budget { total: Duration::from_secs(60), hedge_delay: slot },
             events_open: Budget { total: Duration::from_secs(3_600), ..common },
             events_deaf: slot * 2,
             events_look: slot / 2,
@@ -326,7 +326,7 @@ mod tests {
             assert!(budgets.events_look < budgets.events_deaf);
             for call in Call::ALL {
                 let budget = budgets.of(call);
-                assert!(budget.patience < budget.total, "{seconds}: {call}");
+                assert!(budget.hedge_delay < budget.total, "{seconds}: {call}");
             }
         }
     }
@@ -337,7 +337,7 @@ mod tests {
         assert_eq!(budgets.common.total, Duration::from_secs(5));
         assert_eq!(budgets.bulk.total, Duration::from_secs(60));
         assert_eq!(budgets.events_pause, Duration::from_secs(1));
-        assert_eq!(budgets.data.patience, Duration::from_millis(250));
+        assert_eq!(budgets.data.hedge_delay, Duration::from_millis(250));
         assert!(budgets.choice < budgets.data.total);
     }
 }

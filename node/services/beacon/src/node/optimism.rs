@@ -155,7 +155,7 @@ impl Supervision {
     async fn header(&self, node: &Node, block: impl Display, deadline: Instant) -> Option<Header> {
         let request = heads::request(block);
         let asking = node.ask(Call::Header, &request, deadline, heads::read_header);
-        timeout(self.budgets.of(Call::Header).patience, asking).await.ok()?.ok()
+        timeout(self.budgets.of(Call::Header).hedge_delay, asking).await.ok()?.ok()
     }
 
     /// Inspects a block (a root, or `head`) that the node called optimistic. Returns whether only its own

@@ -186,7 +186,7 @@ impl Node {
 
     /// Whether a timeout is the beacon node's own, rather than its relay's.
     async fn is_own_timeout(&self, outcome: &Result<(), CallError>, budgets: &Budgets) -> bool {
-        let deadline = tokio::time::Instant::now() + budgets.of(Call::Syncing).patience;
+        let deadline = tokio::time::Instant::now() + budgets.of(Call::Syncing).hedge_delay;
         matches!(outcome, Err(CallError::Timeout))
             && Box::pin(self.http.send(&syncing_request(), deadline)).await.is_err()
     }

@@ -103,7 +103,8 @@ pub(crate) async fn watch_branches(
         let members = Arc::clone(&sets.borrow().members);
         // A node that hangs on its head leaves the others time for their comparison.
         let deadline = Instant::now() + budget.total.saturating_mul(2);
-        review(&LiveChains { members: &members, supervision: &supervision, deadline }, budget.patience).await;
+        review(&LiveChains { members: &members, supervision: &supervision, deadline }, budget.hedge_delay)
+            .await;
         // Logs what has changed.
         members.belief(&supervision, None);
         let split = members.branches.lock().split();

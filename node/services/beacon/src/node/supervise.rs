@@ -133,7 +133,7 @@ impl Supervision {
     /// The same by probes alone, for a node whose event may not come.
     pub async fn poll_head(&self, node: &Node, slot: Slot) {
         while node.health().head_slot < Some(slot) {
-            sleep(self.budgets.data.patience).await;
+            sleep(self.budgets.data.hedge_delay).await;
             let _failed = self.probe(node, Instant::now() + self.budgets.of(Call::Syncing).total).await;
         }
     }

@@ -164,7 +164,7 @@ async fn a_node_is_not_blamed_for_a_head_that_was_not_waited_for() {
     stale.on(&path_header(1), Answer::Never);
     fresh.on(&path_header(2), header(slot().0 - 1));
     let mut settings = settings(&[&stale, &fresh]);
-    settings.budgets.data.patience = Duration::from_millis(20);
+    settings.budgets.data.hedge_delay = Duration::from_millis(20);
     let nodes = connect(&settings).await;
     believed(&nodes).await;
     stale.wait_for(&path_header(1), 1).await;

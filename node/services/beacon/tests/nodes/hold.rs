@@ -54,9 +54,10 @@ async fn the_node_that_told_of_the_block_is_the_only_one_asked() {
 #[tokio::test]
 async fn the_other_is_asked_when_the_first_fails_or_is_silent() {
     for (answer, delay_millis) in [(Answer::Json(500, "{}".into()), 3_600_000), (Answer::Never, 20)] {
-        let ([first, second], nodes, _events) =
-            first_has_told(|settings| settings.budgets.data.patience = Duration::from_millis(delay_millis))
-                .await;
+        let ([first, second], nodes, _events) = first_has_told(|settings| {
+            settings.budgets.data.hedge_delay = Duration::from_millis(delay_millis)
+        })
+        .await;
         first.on(PATH_DATA, answer);
         assert_eq!(believed(&nodes).await, second.url);
     }
@@ -90,7 +91,7 @@ async fn a_second_voice_that_never_tells_of_the_block_is_asked_all_the_same() {
 async fn a_second_voice_without_events_is_asked_when_it_reports_the_block() {
     let ([_, second], nodes, _events) = first_has_told(|settings| {
         settings.agreement = 2;
-        settings.budgets.data.patience = Duration::from_millis(20);
+        settings.budgets.data.hedge_delay = Duration::from_millis(20);
         settings.budgets.choice = Duration::from_secs(3_600);
     })
     .await;
@@ -112,7 +113,7 @@ async fn late_for_a_target<const N: usize>(total: Duration) -> ([FakeNode; N], B
         all.push(node);
     }
     let mut settings = Settings { agreement: 2, ..settings(&all.iter().collect::<Vec<_>>()) };
-    settings.budgets.data = beacon::Budget { total, patience: Duration::from_millis(10) };
+    settings.budgets.data = beacon::Budget { total, hedge_delay: Duration::from_millis(10) };
     settings.budgets.choice = Duration::from_millis(10);
     (all.try_into().ok().unwrap(), BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0)
 }

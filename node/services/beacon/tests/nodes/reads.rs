@@ -64,7 +64,7 @@ async fn a_silent_node_costs_the_failover_delay_and_not_the_budget() {
     good.on(PATH_SYNCING, changed(SYNCING, "head_slot", "10"));
     good.on(path, Answer::Json(200, format!(r#"{{"dependent_root":"0x{}","data":[]}}"#, "07".repeat(32))));
     let mut settings = settings(&[&silent, &good]);
-    settings.budgets.duties.patience = std::time::Duration::from_millis(20);
+    settings.budgets.duties.hedge_delay = std::time::Duration::from_millis(20);
     let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
     // The budget is a minute: the answer comes because the second node is asked while the first is still
     // silent.

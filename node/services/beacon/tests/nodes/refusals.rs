@@ -11,7 +11,7 @@ const SEATS: &str = "/eth/v1/validator/sync_committee_subscriptions";
 
 async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
     let mut settings = settings(nodes);
-    settings.budgets.common.patience = std::time::Duration::from_millis(1);
+    settings.budgets.common.hedge_delay = std::time::Duration::from_millis(1);
     BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0
 }
 

@@ -174,7 +174,7 @@ async fn a_timeout_is_blamed_on_the_relay_only_if_the_node_answers_other_request
     let is_blamed = async |is_frozen: bool, is_empty: bool| {
         let node = FakeNode::start().await;
         let (mut settings, wait) = (settings(&[&node]), Duration::from_secs(3));
-        (settings.budgets.common.total, settings.budgets.common.patience) = (wait, wait);
+        (settings.budgets.common.total, settings.budgets.common.hedge_delay) = (wait, wait);
         let nodes = BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0;
         node.on(PATH_REGISTER, Answer::Never);
         if is_frozen {

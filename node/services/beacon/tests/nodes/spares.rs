@@ -144,7 +144,7 @@ async fn branches(nodes: &BeaconNodes) -> [u8; 3] {
 async fn a_quick_spare_that_has_stalled_does_not_beat_a_slow_node() {
     let (all, nodes) = start_with(&[(MAIN, 20), (FORK, 3)], |settings| {
         let budgets = &mut settings.budgets;
-        (budgets.block.patience, budgets.duties.patience, budgets.choice) = Default::default();
+        (budgets.block.hedge_delay, budgets.duties.hedge_delay, budgets.choice) = Default::default();
     })
     .await;
     all[0].on(BLOCKS, slowly(block(MAIN)));
@@ -179,7 +179,7 @@ async fn a_block_that_pays_another_is_taken_only_if_no_other_node_brings_one_in_
 #[tokio::test]
 async fn a_node_that_catches_up_is_asked_again_while_the_other_is_silent() {
     let (all, nodes) = start_with(&[(MAIN, 17), (FORK, 18)], |settings| {
-        settings.budgets.data.patience = Duration::from_millis(10);
+        settings.budgets.data.hedge_delay = Duration::from_millis(10);
     })
     .await;
     all[0].then(PATH_DATA, [attestation(FORK, 1), attestation(MAIN, 1)]);

@@ -86,7 +86,7 @@ fn probing(nodes: &[&FakeNode]) -> Settings {
     let mut settings = settings(nodes);
     settings.budgets.probe = Duration::from_millis(10);
     settings.budgets.choice = Duration::from_millis(10);
-    settings.budgets.data.patience = Duration::from_millis(100);
+    settings.budgets.data.hedge_delay = Duration::from_millis(100);
     settings
 }
 

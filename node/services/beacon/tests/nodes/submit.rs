@@ -225,7 +225,7 @@ async fn silence_everywhere_ends_with_the_budget() {
         &mut budgets.duties,
         &mut budgets.bulk,
     ] {
-        budget.patience = std::time::Duration::from_millis(10);
+        budget.hedge_delay = std::time::Duration::from_millis(10);
     }
     let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
     for node in [&a, &b] {

@@ -38,11 +38,11 @@ pub fn budgets() -> Budgets {
         &mut budgets.events_open,
     ] {
         budget.total = Duration::from_secs(60);
-        budget.patience = Duration::from_secs(30);
+        budget.hedge_delay = Duration::from_secs(30);
     }
     budgets.choice = Duration::from_secs(50);
     budgets.submit.total = Duration::from_secs(60);
-    budgets.submit.patience = Duration::from_millis(20);
+    budgets.submit.hedge_delay = Duration::from_millis(20);
     budgets.events_pause = Duration::from_millis(10);
     budgets.retry = Duration::from_millis(10);
     // Probes come only when a call failed: tests count requests.

@@ -169,7 +169,7 @@ impl Worker<'_> {
             Failure::Faulty(..) => {
                 let (count, since) = self.faults.get_or_insert_with(|| (0, Instant::now()));
                 *count = count.saturating_add(1);
-                *count >= self.subscriber.attempts && since.elapsed() >= self.subscriber.patience
+                *count >= self.subscriber.attempts && since.elapsed() >= self.subscriber.min_retry_time
             }
             Failure::Refused(_) => {
                 self.refusals = self.refusals.saturating_add(1);

@@ -91,7 +91,7 @@ fn subscribers<const N: usize>(targets: [(&str, Target); N]) -> Vec<Subscriber> 
         filter: Filter::default(),
         start: Start::Oldest,
         attempts: 2,
-        patience: Duration::ZERO,
+        min_retry_time: Duration::ZERO,
         retry: Duration::from_millis(2),
         target,
     });

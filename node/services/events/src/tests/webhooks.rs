@@ -107,7 +107,7 @@ async fn a_broken_receiver_loses_nothing_and_an_event_that_it_objects_to_holds_u
         let (receiver, journal) = (Receiver::start(status).await, Journal::new());
         journal.append(2);
         let mut patient = subscribers([("one", receiver.target())]);
-        patient[0].patience = Duration::MAX;
+        patient[0].min_retry_time = Duration::MAX;
         let deliveries = Deliveries::open(journal.log.clone(), patient).unwrap();
         while_delivering(&deliveries, async {
             until(&deliveries, |all| all[0].backlog == 0 || receiver.received.lock().unwrap().len() > 8)
@@ -129,7 +129,7 @@ async fn crashes_and_refusals_do_not_use_up_each_others_attempts() {
         journal.append(1);
         let target = Target::Webhook(webhook().with_content_type(Some(ContentType::Json)));
         let mut all = subscribers([("one", target)]);
-        all[0].patience = retry_for;
+        all[0].min_retry_time = retry_for;
         let deliveries = Deliveries::open(journal.log.clone(), all).unwrap();
         while_delivering(&deliveries, until(&deliveries, |all| all[0].backlog == 0)).await;
         assert_eq!(deliveries.status().subscribers[0].dead_letters, 0, "{retry_for:?}");
@@ -277,7 +277,7 @@ async fn a_foreign_start_begins_with_the_oldest_event() {
         filter: Filter::default(),
         start,
         attempts: 1,
-        patience: Duration::ZERO,
+        min_retry_time: Duration::ZERO,
         retry: TIMEOUT,
         target,
     };

@@ -81,7 +81,7 @@ impl Chains for Listed {
 }
 
 async fn compare_and_store() {
-    review(&Listed, budgets().data.patience).await;
+    review(&Listed, budgets().data.hedge_delay).await;
     world::with(|world| world.here().split = world.here().branches.split());
 }
 
@@ -130,7 +130,7 @@ async fn ask<T>(
         }
     };
     let ids = (0..nodes.len()).map(NodeId).collect();
-    let outcome = choose(&question, ids, budget.patience, ask, until_head, |_, _| false).await;
+    let outcome = choose(&question, ids, budget.hedge_delay, ask, until_head, |_, _| false).await;
     outcome.accepted.into_iter().next().map_or_else(unavailable, |best| Ok(best.value))
 }
 
@@ -174,7 +174,7 @@ async fn duties<T>(
     epoch: Epoch,
     answer: impl Fn(&World, &BeaconNode) -> (Option<types::Root>, T),
 ) -> Answer<T> {
-    let question = Question::duties(belief(), epoch.saturating_sub(1), budgets().duties.patience);
+    let question = Question::duties(belief(), epoch.saturating_sub(1), budgets().duties.hedge_delay);
     let answer = |world: &mut World, node: &BeaconNode| {
         let (root, duties) = answer(world, node);
         Some((Basis::new(root, Some(world.header_at(node, i64::MAX).slot)), duties))
