@@ -67,7 +67,7 @@ pub use go_validators::{OnChain, RegisteredValidator};
 pub use owners::Owner;
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
-pub use server::{Opener, OwnHosts, Server, ServerError, TokenFor, connections};
+pub use server::{Opener, OwnHosts, Server, ServerError, TokenFor};
 pub use slots::{SlotSummary, Slots};
 pub use token::{SharedToken, Token};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};

@@ -85,30 +85,6 @@ impl RewardsQuery {
             each_validator: self.each_validator,
         }
     }
-
-    /// Whether the owner and operator filters match.
-    #[must_use]
-    pub fn admits_cluster(&self, owner: Address, operators: &[u64]) -> bool {
-        self.owners.admits(&owner.into_array()) && self.operators.admits_any(operators)
-    }
-
-    /// Whether the index filter matches this validator.
-    #[must_use]
-    pub fn admits_validator(&self, index: u64) -> bool {
-        self.indices.admits(&index)
-    }
-
-    /// Whether per-validator sums are needed for the response.
-    #[must_use]
-    pub fn needs_validators(&self) -> bool {
-        self.each_validator || !self.indices.0.is_empty()
-    }
-
-    /// Whether to list each validator.
-    #[must_use]
-    pub const fn lists_validators(&self) -> bool {
-        self.each_validator
-    }
 }
 
 pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> Result<Json<Rewards>> {

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::connections::{self, Limits};
 use rustls::ServerConfig;
 use tokio::sync::SetOnce;
 
@@ -23,8 +24,6 @@ use self::threads::Threads;
 use crate::routes;
 use crate::token::SharedToken;
 use crate::view::NodeView;
-pub use common::connections;
-use common::connections::Limits;
 
 const LIMITS: Limits = Limits {
     // Behind a proxy or a tunnel all clients have one address.

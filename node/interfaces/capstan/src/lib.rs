@@ -6,19 +6,18 @@
 pub mod chain;
 pub mod cli;
 pub mod commands;
-pub mod dkg;
+#[cfg(test)]
+mod dkg;
 mod dumps;
 pub mod exit;
 mod keystores;
 pub mod ledger;
 pub mod output;
 
-pub use common::{files, networks, text};
-pub use daemon::keys::password;
-pub use daemon::{config, lifecycle, logging, setup, view, wire};
-
 use std::path::PathBuf;
 use std::process::ExitCode;
+
+use daemon::config;
 
 use crate::cli::{Cli, Command};
 use crate::exit::Exit;

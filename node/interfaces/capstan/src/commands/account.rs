@@ -5,10 +5,10 @@ use clap::Subcommand;
 use common::address;
 use contracts_abi::call::validator;
 use contracts_abi::token;
+use staking::chain::{Action, Amount, Asset, Caller};
 
 use super::staking_help as help;
 use crate::chain::args::{CallArgs, call_and_print};
-use crate::chain::{Action, Amount, Asset, Caller};
 use crate::exit::usage;
 use crate::output::Output;
 

@@ -8,11 +8,11 @@ use common::address;
 use common::words::{listed, plural};
 use contracts_abi::call::operator;
 use contracts_abi::view::accounting::Books;
+use staking::chain::{Action, Amount, Asset, Caller, OperatorTerms, Registry};
 use types::OperatorId;
 
 use super::staking_help as help;
 use crate::chain::args::{CallArgs, call_and_print};
-use crate::chain::{Action, Amount, Asset, Caller, OperatorTerms, Registry};
 use crate::exit::usage;
 use crate::output::Output;
 

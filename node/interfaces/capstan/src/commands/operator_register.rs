@@ -13,9 +13,9 @@ use daemon::keys::operator_key;
 use daemon::keys::password;
 use daemon::setup::operator_public_key;
 use serde::Serialize;
+use staking::chain::{Action, Amount, Caller, Money, Outcome, ShownCall};
 
 use crate::chain::args::{ChainArgs, SendArgs};
-use crate::chain::{Action, Amount, Caller, Money, Outcome, ShownCall};
 use crate::exit::usage;
 use crate::output::Output;
 

@@ -8,10 +8,10 @@ use clap::Args;
 use common::time::iso8601;
 use common::words::by_count;
 use serde::Serialize;
+use staking::chain::{Asset, Money};
 use types::OperatorId;
 
 use crate::chain::args::ChainArgs;
-use crate::chain::{Asset, Money};
 use crate::output::Output;
 
 /// `capstan operator show`

@@ -11,11 +11,11 @@ use common::table::{Column, Table, WIDTH, wrap};
 use common::time::iso8601;
 use contracts_abi::view::accounting::DeclaredFee;
 use serde::Serialize;
+use staking::chain::nodes::{Activity, Answer};
+use staking::chain::{Amount, Asset, Money, OperatorTerms, Registry};
 use types::OperatorId;
 
-use crate::chain::args::ChainArgs;
-use crate::chain::nodes::{Activity, Answer, ListenerArgs};
-use crate::chain::{Amount, Asset, Money, OperatorTerms, Registry};
+use crate::chain::args::{ChainArgs, ListenerArgs};
 use crate::output::Output;
 
 /// `capstan operators`

@@ -2,11 +2,11 @@
 
 use clap::Args;
 pub use staking::ValidatorsLeft;
+use staking::chain::bulk::Work;
 use staking::{Leaving, Staking};
 use types::OperatorId;
 
 use crate::chain::args::{ChainArgs, RoundsArgs, SelectionArgs, SendArgs, committee};
-use crate::chain::bulk::Work;
 use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
 

@@ -1,8 +1,3 @@
-//! Key ceremonies, whose I/O is in [`ceremony`].
+//! Tests of the key ceremonies' commands, against servers of [`ceremony`].
 
-pub use ceremony::*;
-pub use common::tls as trust;
-pub use daemon::tasks::ceremonies as endpoint;
-
-#[cfg(test)]
 pub(crate) mod tests;

@@ -1,6 +1,6 @@
 //! `capstan import ssv`
 
-use capstan::config::{Layers, NodeConfig, load};
+use daemon::config::{Layers, NodeConfig, load};
 
 use crate::backup::plain_key;
 use crate::support::{Place, mode};

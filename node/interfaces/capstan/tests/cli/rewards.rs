@@ -51,7 +51,7 @@ impl NodeView for Node {
     }
 
     fn rewards(&self, epoch: Epoch, query: &RewardsQuery) -> Rewards {
-        if epoch == Epoch(599) || !query.admits_cluster(Address::ZERO, &[1, 4]) {
+        if epoch == Epoch(599) || query.filter().operators.contains(&7) {
             return Rewards::unknown(epoch, 0, "=cmd|\"a\";=1\n\u{1b}[2J".to_owned());
         }
         Rewards {

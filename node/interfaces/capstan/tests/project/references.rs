@@ -6,8 +6,8 @@ use std::fs;
 use std::path::Path;
 
 use capstan::cli::Cli;
-use capstan::config::{KEYS, Key, Kind};
 use clap::CommandFactory;
+use daemon::config::{KEYS, Key, Kind};
 use daemon::control::reload::RELOADABLE;
 
 const NOTICE: &str =

@@ -3,12 +3,12 @@
 
 use std::fs;
 
+use ::staking::chain::Proof;
+use ::staking::chain::history::History;
 use clap::Parser;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::chain::Proof;
-use crate::chain::history::History;
 use crate::cli::{Cli, Command};
 use crate::commands::dkg;
 use crate::dkg::tests::{authority, operator};

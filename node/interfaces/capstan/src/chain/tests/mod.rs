@@ -7,6 +7,9 @@ mod staking;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
+use ::staking::chain::Registry;
+use ::staking::chain::rpc::Rpc;
+use ::staking::chain::sender::Sender;
 use alloy_primitives::Address;
 use crypto::bls::SecretKey;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
@@ -16,10 +19,7 @@ use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::execution::proxy::{self, Faults};
 use types::OperatorId;
 
-use super::Registry;
 use super::args::{ChainArgs, FundingArgs, SendArgs};
-use super::rpc::Rpc;
-use super::sender::Sender;
 use crate::commands::operator_register::{self, OperatorRegisterArgs, OperatorRegistered};
 use crate::commands::validator_register::{self, Overrides, ValidatorRegisterArgs, ValidatorsRegistered};
 use crate::commands::validator_split::{self, ValidatorSplitArgs, ValidatorsSplit};

@@ -1,8 +1,9 @@
 //! Bad input gets an error that names the fix, and changes nothing on chain.
 
+use ::staking::chain::history::History;
+use ::staking::chain::{ChainError, Proof};
+
 use super::*;
-use crate::chain::history::History;
-use crate::chain::{ChainError, Proof};
 use crate::exit::Exit;
 
 /// The whole message and the exit code.

@@ -2,6 +2,9 @@
 
 use std::sync::atomic::Ordering;
 
+use ::staking::chain::bulk::BatchOutcome;
+use ::staking::chain::history::History;
+use ::staking::chain::{Outcome, Proof};
 use alloy_primitives::U256;
 use contracts_abi::{RegistryEvent, decode, topic};
 use crypto::keystore::encrypt_operator_key;
@@ -10,9 +13,6 @@ use crypto::shamir::{self, Share};
 use types::{PublicKeyBytes, SignatureBytes};
 
 use super::*;
-use crate::chain::bulk::BatchOutcome;
-use crate::chain::history::History;
-use crate::chain::{Outcome, Proof};
 
 const FOUR: [u64; 4] = [1, 2, 3, 4];
 

@@ -9,17 +9,17 @@ use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
 use serde_json::json;
-use staking::chain::Asset;
+use staking::chain::history::History;
+use staking::chain::{
+    Action, Added, Amount, Asset, Caller, ChainError, Funds, Money, NOT_MIGRATED, Outlook, Proof, Registry,
+    Runway,
+};
 use staking::{Risk, Staking, TopUp};
 use types::OperatorId;
 
 use super::help;
 use crate::chain::args::{CallArgs, FundingArgs, RunwayArgs, call_and_print, committee, warn_if_unitless};
-use crate::chain::history::History;
 use crate::chain::stake_args::StakeArgs;
-use crate::chain::{
-    Action, Added, Amount, Caller, ChainError, Funds, Money, NOT_MIGRATED, Outlook, Proof, Registry, Runway,
-};
 use crate::exit::{Exit, reported};
 use crate::output::Output;
 

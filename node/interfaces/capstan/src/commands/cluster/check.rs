@@ -7,13 +7,13 @@ use clap::Args;
 use common::address;
 use common::words::{by_count, listed, plural};
 use serde::Serialize;
+use staking::chain::history::History;
+use staking::chain::nodes::Answer;
+use staking::chain::{Added, Money, Quote};
 use types::OperatorId;
 
-use crate::chain::args::{ChainArgs, committee};
-use crate::chain::history::History;
-use crate::chain::nodes::{Answer, ListenerArgs};
+use crate::chain::args::{ChainArgs, ListenerArgs, committee};
 use crate::chain::stake_args::StakeArgs;
-use crate::chain::{Added, Money, Quote};
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;

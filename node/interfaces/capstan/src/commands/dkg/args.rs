@@ -12,11 +12,11 @@ use ceremony::initiator::Initiator;
 use ceremony::pace::AT_ONCE;
 use clap::Args;
 use common::address;
+use staking::chain::history::{History, RegisteredOperator};
+use staking::chain::{Amount, Asset};
 use types::{ForkVersion, NetworkRules, OperatorId};
 
 use crate::chain::args::{BasisArgs, ChainArgs};
-use crate::chain::history::{History, RegisteredOperator};
-use crate::chain::{Amount, Asset};
 use crate::exit::usage;
 use crate::output::Output;
 

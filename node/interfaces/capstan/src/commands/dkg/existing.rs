@@ -11,13 +11,14 @@ use alloy_primitives::{Address, Bytes};
 use anyhow::{Context, bail};
 use clap::Args;
 use common::{parse_errors, text};
+use keyshares::nonce;
 use serde::Serialize;
+use staking::chain::accounts::Accounts;
+use staking::chain::signer_key;
 use types::{Encode, OperatorId};
 
 use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
-use crate::chain::accounts::Accounts;
 use crate::chain::args::committee;
-use crate::chain::{nonce, signer_key};
 use crate::exit::usage;
 use crate::output::Output;
 

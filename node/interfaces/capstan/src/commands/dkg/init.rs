@@ -1,11 +1,11 @@
 //! `capstan dkg init`: new validator keys.
 
 use clap::Args;
+use keyshares::nonce;
 use types::OperatorId;
 
 use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
 use crate::chain::args::committee;
-use crate::chain::nonce;
 use crate::output::Output;
 
 /// `capstan dkg init`

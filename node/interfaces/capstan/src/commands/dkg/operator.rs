@@ -16,9 +16,9 @@ use daemon::config::{LogFormat, LogSection};
 use daemon::keys::operator_key;
 use daemon::lifecycle::stop_on_signals;
 use daemon::logging;
+use staking::chain::accounts::Accounts;
 use types::OperatorId;
 
-use crate::chain::accounts::Accounts;
 use crate::output::Output;
 
 /// `capstan dkg operator`

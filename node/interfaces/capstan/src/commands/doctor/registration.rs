@@ -3,10 +3,10 @@
 use crypto::rsa::OperatorPublicKey;
 use daemon::config::NodeConfig;
 use health::Reason;
+use staking::chain::{ChainError, OperatorTerms, Registry};
 use types::{NetworkRules, OperatorId};
 
 use super::report::{Finding, Grade};
-use crate::chain::{ChainError, OperatorTerms, Registry};
 use crate::output::Output;
 
 const WHAT: &str = "registration";

@@ -6,8 +6,7 @@ use std::fmt;
 use api::{Earned, Inclusion, Status, SyncPeriod};
 use common::time::iso8601;
 use common::words::{by_count, listed};
-
-use crate::chain::Asset;
+use staking::chain::Asset;
 
 /// How many validators of a sync committee are named; `--json` has all.
 const MAX_NAMED: usize = 16;

@@ -27,13 +27,13 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use alloy_primitives::{Address, U256, address, hex, keccak256};
-use capstan::chain::history::RegisteredOperator;
-use capstan::chain::keyshares::Keyshares;
-use capstan::chain::keyshares::split::Committee;
 use contracts_abi::{RegistryEvent, call, decode};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
+use keyshares::Keyshares;
+use keyshares::split::Committee;
 use serde_json::{Value, json};
+use staking::chain::history::RegisteredOperator;
 use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::rpc::{self, Rpc};
 use types::OperatorId;

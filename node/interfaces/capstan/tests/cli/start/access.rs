@@ -356,8 +356,8 @@ fn a_node_does_not_start_with_half_of_its_protection() {
 #[test]
 fn an_open_api_beyond_loopback_is_warned_of() {
     let place = secured();
-    let layers = capstan::config::Layers { file: Some(place.path("capstan.toml")), ..Default::default() };
-    let mut config = capstan::config::load(&layers).unwrap().config;
+    let layers = daemon::config::Layers { file: Some(place.path("capstan.toml")), ..Default::default() };
+    let mut config = daemon::config::load(&layers).unwrap().config;
     for (listen, has_token, has_tls, warnings) in [
         ("::", true, true, 0),
         ("::", true, false, 1),
