@@ -57,35 +57,9 @@ impl LogFilter {
     }
 }
 
-/// (old, new) log targets of split crates; filters may use the old name.
-const SPLIT_CRATES: [(&str, &str); 7] = [
-    ("capstan::dkg", "ceremony"),
-    ("registry::execution", "execution"),
-    ("capstan", "daemon"),
-    ("capstan", "ceremony"),
-    ("capstan", "staking"),
-    ("api", "common"),
-    ("registry", "execution"),
-];
-
-/// The directives that split-off crates inherit from `level`. They go first, so its own win.
-fn inherited_directives<'a>(level: &'a str) -> String {
-    let directives = level
-        .split(',')
-        .map(|directive| directive.trim().split_once('=').unwrap_or((directive.trim(), "trace")));
-    let heirs = |(name, level): (&'a str, &'a str)| {
-        SPLIT_CRATES.iter().filter_map(move |(former, part)| {
-            let module =
-                name.strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with("::"))?;
-            Some(format!("{part}{module}={level},"))
-        })
-    };
-    directives.flat_map(heirs).collect()
-}
-
 /// Crates that `level` does not name still warn, so a mistyped name does not silence the node.
 fn filter(level: &str) -> anyhow::Result<EnvFilter> {
-    EnvFilter::try_new(format!("warn,{QUIET},{}{level}", inherited_directives(level)))
+    EnvFilter::try_new(format!("warn,{QUIET},{level}"))
         .map_err(|error| usage(format!("log.level is not a valid log filter: {error}")))
 }
 
@@ -141,13 +115,5 @@ mod tests {
                 assert_eq!(tracing::enabled!(target: "beacon", tracing::Level::WARN), warns, "{level}");
             });
         }
-    }
-
-    #[test]
-    fn a_filter_still_covers_what_was_split_off_its_part() {
-        assert_eq!(inherited_directives("warn, registry=debug,api"), "execution=debug,common=trace,");
-        assert_eq!(inherited_directives("info,beacon=debug,apis"), "");
-        assert!(inherited_directives("capstan::wire=debug").contains("daemon::wire=debug,"));
-        assert!(inherited_directives("registry::execution=debug").starts_with("execution=debug,"));
     }
 }

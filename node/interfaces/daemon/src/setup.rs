@@ -167,7 +167,7 @@ pub(crate) fn warnings(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Res
     let delay = is_late.then_some(
         "proposals.delay_ms leaves no time for a second consensus round: lower it, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)",
     );
-    Ok(age.into_iter().chain(delay.into_iter().chain(rules.warning()).map(str::to_owned)).collect())
+    Ok(age.into_iter().chain(delay.map(str::to_owned)).collect())
 }
 
 /// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.

@@ -284,7 +284,6 @@ mod tests {
             ),
             ("hoodi", &["35.85.85.48:4002"]),
             ("sepolia", &["35.163.92.101:4002"]),
-            ("holesky", &["54.244.126.30:4002"]),
         ] {
             let rules = types::NetworkRules::builtin(network).unwrap();
             let found: Vec<_> = rules

@@ -81,7 +81,6 @@ impl ChainArgs {
     /// As [`Self::open`], reporting to `out`, so that `--json` never prompts.
     pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
         let network = self.rules()?;
-        network.warning().inspect(|warning| out.note(format_args!("warning: {warning}")));
         let (registry, spares) = Box::pin(self.connect(&network)).await?;
         let registry = self.basis.apply_to(registry.with_reporter(Arc::new(out)))?;
         let Some(config) = self.configuration()? else { return Ok(registry) };

@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
 use common::files;
 use common::networks;
-use daemon::arithmetic::Choice;
+use daemon::arithmetic;
 use daemon::config::{LogFormat, LogSection};
 use daemon::databases;
 use daemon::keys::operator_key;
@@ -70,9 +70,6 @@ pub struct SignerArgs {
     /// Sign with Capstan's faster, unaudited arithmetic, if it passes a self-test at the start
     #[arg(long)]
     pub fast_arithmetic: bool,
-    /// Sign with the blst library alone, even with --fast-arithmetic; this is the default
-    #[arg(long)]
-    pub plain_blst: bool,
     /// Log filter: a level, or crate=level pairs
     #[arg(long, value_name = "FILTER", default_value = "info")]
     pub log_level: String,
@@ -118,14 +115,13 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let format = if args.log_format == "json" { LogFormat::Json } else { LogFormat::Text };
     logging::start(&LogSection { level: args.log_level.clone(), format })?;
     let network = Arc::new(networks::by_name_or_file(&args.network)?);
-    network.warning().inspect(|warning| tracing::warn!("{warning}"));
     if args.data_dir.join(store::DatabaseFile::Journal.name()).exists() {
         return Err(usage(format!(
             "{} is a node's data directory: use a separate directory for the signer",
             args.data_dir.display()
         )));
     }
-    let fast = Choice { fast_arithmetic: args.fast_arithmetic, plain_blst: args.plain_blst }.decide();
+    let fast = arithmetic::choose(args.fast_arithmetic);
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     files::create_folder(&args.data_dir)?;
     databases::refuse_lost_history(

@@ -165,7 +165,6 @@ pub const KEYS: &[Key] = &[
     Key::new("safety.slashing_brake", YES_NO).or("false"),
     Key::new("safety.registry_max_age_s", Kind::Number(1, MAX_REGISTRY_AGE_S)),
     Key::new("safety.fast_arithmetic", YES_NO).or("false"),
-    Key::new("safety.plain_blst", YES_NO).or("false"),
     Key::new("standby.name", Kind::Text),
     Key::new("standby.etcd_urls", Kind::Urls(&["http", "https"])),
     Key::new("standby.lease_s", Kind::Number(2, 60)),

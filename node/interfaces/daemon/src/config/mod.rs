@@ -236,16 +236,6 @@ pub struct SafetySection {
     /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at
     /// the start.
     pub fast_arithmetic: bool,
-    /// Sign with `blst` alone, even if `fast_arithmetic` is set.
-    pub plain_blst: bool,
-}
-
-impl SafetySection {
-    /// The configured BLS arithmetic.
-    #[must_use]
-    pub const fn arithmetic(&self) -> crate::arithmetic::Choice {
-        crate::arithmetic::Choice { fast_arithmetic: self.fast_arithmetic, plain_blst: self.plain_blst }
-    }
 }
 
 /// `[p2p]`

@@ -43,9 +43,6 @@ pub(super) const PARTS: [&str; 28] = [
     "vault",
 ];
 
-/// Former crate names, which users may still have in log filters.
-const FORMER_PARTS: [&str; 1] = ["outbox"];
-
 /// Finds a misspelled log level. The filter would treat it as a crate name, and the node would then log only
 /// warnings.
 fn misspelled_level(filter: &str) -> Option<&str> {
@@ -63,8 +60,7 @@ fn misspelled_level(filter: &str) -> Option<&str> {
     if words().any(is_level) {
         return None;
     }
-    let is_part = |word: &&str| PARTS.contains(word) || FORMER_PARTS.contains(word);
-    words().find(|word| word.chars().all(char::is_alphabetic) && !is_part(word))
+    words().find(|word| word.chars().all(char::is_alphabetic) && !PARTS.contains(word))
 }
 
 /// # Errors

@@ -96,13 +96,11 @@ fn the_protections_are_switched_by_true_and_false() {
         slashing_brake: false,
         registry_max_age_s: None,
         fast_arithmetic: false,
-        plain_blst: false,
     };
     assert_eq!(safety("", vec![]).unwrap(), section(false, true));
     assert_eq!(safety("doppelganger = true", vec![]).unwrap(), section(true, true));
     let off = vec![variable("CAPSTAN__SAFETY__SECOND_COPY", "false")];
     assert_eq!(safety("second_copy = true", off).unwrap(), section(false, false));
-    assert!(safety("plain_blst = true", vec![]).unwrap().plain_blst);
     assert!(safety("fast_arithmetic = true", vec![]).unwrap().fast_arithmetic);
     let age = |text| safety(text, vec![]).map(|safety| safety.registry_max_age_s);
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));
@@ -367,7 +365,6 @@ fn a_level_that_does_not_exist_is_refused() {
         "info,beacon=debug",
         "info,hyper",
         "beacon",
-        "outbox",
         "beacon=debug",
         "libp2p_gossipsub",
         "info,[duty{slot=5}]=debug",

@@ -25,7 +25,6 @@ const RETRY_HOURS: u16 = 72;
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct File {
-    #[serde(alias = "webhooks")]
     webhook: Vec<Entry>,
     nats: Vec<Entry>,
 }
@@ -173,16 +172,18 @@ impl Entry {
 
     /// Errors omit the URL: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
+        ensure!(!urls::has_at_after_host(&self.url), "url {}", urls::AT_AFTER_HOST);
         Url::parse(&urls::with_scheme(&self.url)).context("invalid url: expected SCHEME://HOST")
     }
 
     /// Like the NATS tools, accepts a URL without a scheme.
     fn nats_url(&self) -> anyhow::Result<Url> {
         let scheme = if self.url.contains("://") { "" } else { "nats://" };
-        let Ok(url) = urls::only(&format!("{scheme}{}", self.url.trim())) else {
+        let text = format!("{scheme}{}", self.url.trim());
+        let [url] = urls::split(&text)[..] else {
             bail!("url has several servers: give one, or a name that resolves to all of them");
         };
-        let url = Url::parse(&url).context("invalid url: expected SCHEME://HOST")?;
+        let url = Url::parse(url).context("invalid url: expected SCHEME://HOST")?;
         ensure!(
             url.username().is_empty() && url.password().is_none(),
             "url must not contain a user or password: put secrets in files, and set token_file, or user and password_file"
@@ -332,8 +333,9 @@ mod tests {
         assert!(
             matches!(&bare[1].target, Target::Nats(nats) if nats.url.as_str() == "nats://127.0.0.1:4222")
         );
-        assert_eq!(changed("http://", "http://me:a/b@").unwrap().len(), 2);
+        assert_eq!(changed("http://", "http://me:a%2Fb@").unwrap().len(), 2);
         for (from, to, expected) in [
+            ("http://", "http://me:12/b@", "percent-encode"),
             ("nats://", "nats://localhost,nats://", "several servers"),
             ("\"bus\"", "\"bus\"\ntoken_file = 'file' # -----BEGIN NATS USER JWT-----", ".creds"),
         ] {

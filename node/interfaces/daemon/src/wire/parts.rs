@@ -139,8 +139,12 @@ impl<'a> Wiring<'a> {
         let vault = vault.map(|vault| vault.with_remote_signer(remote.clone().map(|signer| signer as _)));
         // An observer holds no shares, and neither does a node with a remote signer.
         let holds_shares = key.is_some() && remote.is_none();
-        let choice = self.setup.config.safety.arithmetic();
-        let fast = if holds_shares { spawn_blocking(move || choice.decide()).await? } else { None };
+        let wants_fast = self.setup.config.safety.fast_arithmetic;
+        let fast = if holds_shares {
+            spawn_blocking(move || crate::arithmetic::choose(wants_fast)).await?
+        } else {
+            None
+        };
         let vault = vault.map(|vault| vault.with_fast_arithmetic(fast));
         let vault = key.zip(vault.map(|vault| Arc::clone(for_commands.get_or_init(|| Arc::new(vault)))));
         vault.iter().for_each(|(_, vault)| self.node.slashings.keep_brakes_in(vault));

@@ -1,7 +1,7 @@
 //! The public networks, as data. Source: `ssv networkconfig/*.go`; chain ids from the chains themselves.
 //!
-//! Boole is scheduled on none of them. Its domain is published for mainnet and holesky; for hoodi and sepolia
-//! it follows from the ranges that the Go node's comments reserve.
+//! Boole is scheduled on none of them. Its domain is published for mainnet; for hoodi and sepolia it follows
+//! from the ranges that the Go node's comments reserve.
 
 use alloy_primitives::{Address, address};
 
@@ -11,9 +11,6 @@ use crate::preset::PresetName;
 
 /// discv5 protocol id of every public network: "ssvdv5".
 pub(super) const DISCOVERY_PROTOCOL_ID: [u8; 6] = *b"ssvdv5";
-
-/// Holesky's chain id. Configurations that name it are still read.
-const HOLESKY: u64 = 17_000;
 
 /// One public network.
 pub(super) struct Row {
@@ -69,18 +66,6 @@ pub(super) const ROWS: &[Row] = &[
             "enr:-Ja4QIE0Ml0a8Pq9zD-0g9KYGN3jAMPJ0CAP0i16fK-PSHfLeORl-Z5p8odoP1oS5S2E8IsF5jNG7gqTKhjVsHR-Z_CGAZXrnTJrgmlkgnY0gmlwhCOjXGWJc2VjcDI1NmsxoQKCRDQsIdFsJDmu_ZU2H6b2_HRJbuUneDXHLfFkSQH9O4Nzc3YBg3RjcIITioN1ZHCCD6I",
         ],
     },
-    Row {
-        name: "holesky",
-        chain_id: 17_000,
-        contract: address!("0x38A4794cCEd47d3baf7370CcC43B560D3a1beEFA"),
-        deploy_block: 181_612,
-        total_ethereum_validators: 1_757_795,
-        alan: DomainType([0, 0, 5, 2]),
-        boole: DomainType([0, 0, 5, 0x22]),
-        bootnodes: &[
-            "enr:-Ja4QKFD3u5tZob7xukp-JKX9QJMFqqI68cItsE4tBbhsOyDR0M_1UUjb35hbrqvTP3bnXO_LnKh-jNLTeaUqN4xiduGAZKaP_sagmlkgnY0gmlwhDb0fh6Jc2VjcDI1NmsxoQMw_H2anuiqP9NmEaZwbUfdvPFog7PvcKmoVByDa576SINzc3YBg3RjcIITioN1ZHCCD6I",
-        ],
-    },
 ];
 
 impl NetworkRules {
@@ -89,20 +74,10 @@ impl NetworkRules {
         ROWS.iter().map(|row| row.name)
     }
 
-    /// The built-in networks that still run, as one text.
+    /// The built-in networks, as one text.
     #[must_use]
     pub fn offered_names() -> String {
-        let running = ROWS.iter().filter(|row| row.chain_id != HOLESKY);
-        running.map(|row| row.name).collect::<Vec<_>>().join(", ")
-    }
-
-    /// A warning for this network's users.
-    #[must_use]
-    pub const fn warning(&self) -> Option<&'static str> {
-        match self.chain_id {
-            HOLESKY => Some("the network holesky is shut down: move to hoodi, with a new data directory"),
-            _ => None,
-        }
+        Self::builtin_names().collect::<Vec<_>>().join(", ")
     }
 
     /// More than one empty slot in this many suggests a chain split. Mainnet misses about one slot in a
@@ -157,18 +132,12 @@ mod tests {
             }
             assert_eq!(rules.forks.at(Epoch(1_000_000)), SsvFork::Alan);
         }
-        assert_eq!(domains.len(), 8);
+        assert_eq!(domains.len(), 6);
     }
 
     #[test]
     fn an_unknown_name_is_answered_with_the_known_ones() {
         let error = NetworkRules::builtin("goerli").unwrap_err().to_string();
         assert!(error.contains("mainnet, hoodi, sepolia."), "{error}");
-    }
-
-    #[test]
-    fn only_holesky_comes_with_a_warning() {
-        let is_warned = |name: &&str| NetworkRules::builtin(name).unwrap().warning().is_some();
-        assert_eq!(NetworkRules::builtin_names().filter(is_warned).collect::<Vec<_>>(), ["holesky"]);
     }
 }

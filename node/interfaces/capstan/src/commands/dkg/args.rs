@@ -157,9 +157,7 @@ pub async fn prepare(
     };
     files::can_write(&terms.out)?;
     let mut chain = ChainState { rules, next_nonce: None, registered: Vec::new() };
-    if execution_urls.is_empty() && !needs_chain {
-        chain.rules.warning().inspect(|why| out.note(format_args!("warning: {why}")));
-    } else {
+    if needs_chain || !execution_urls.is_empty() {
         clients.tell_default(out)?;
         let registry = Box::pin(clients.registry(out)).await?;
         let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;

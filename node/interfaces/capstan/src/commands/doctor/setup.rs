@@ -28,7 +28,6 @@ pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding
     let warning = |what, why: String| Grade::Warning.of(what, why, CORRECT_IT);
     let network = format!("{} (chain {}, {} preset)", rules.name, rules.chain_id, rules.preset);
     let mut findings = vec![Grade::Ok.of("network", network, "")];
-    findings.extend(rules.warning().map(|why| warning("network", why.to_owned())));
     let age = check_registry_max_age(config.safety.registry_max_age_s, rules);
     findings.extend(age.iter().flatten().map(|why| warning("registry age", format!("dangerous: {why}"))));
     let bootnodes = network::count_bootnodes(&config.p2p.bootnodes, &rules.bootnodes).err();

@@ -124,24 +124,17 @@ const FAST: &str = "signing with fast arithmetic";
 #[test]
 fn a_signer_takes_the_fast_arithmetic_only_on_request() {
     let place = place(nowhere());
-    for (flags, is_fast) in [
-        ("", false),
-        (" --plain-blst", false),
-        (" --fast-arithmetic", true),
-        (" --fast-arithmetic --plain-blst", false),
-    ] {
+    for (flags, is_fast) in [("", false), (" --fast-arithmetic", true)] {
         let (_, log) = signer(&place, &format!("--key absent.json --data-dir own{flags}")).end();
         assert_eq!((log.contains(FAST), log.contains(PLAIN)), (is_fast, !is_fast), "{flags}: {log}");
     }
 }
 
-/// The example configuration, which the quick start copies, has `plain_blst = false`: that is nobody's
-/// choice.
 #[test]
 fn a_node_takes_the_fast_arithmetic_only_on_request() {
     let place = place(&node::start());
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
-    for (setting, said) in [("plain_blst = false", PLAIN), ("fast_arithmetic = true", FAST)] {
+    for (setting, said) in [("", PLAIN), ("fast_arithmetic = true", FAST)] {
         place.write("capstan.toml", &format!("{config}\n[safety]\n{setting}\n"), 0o644);
         let mut node = Node::start(&place);
         let line = node.until("signing with ");
