@@ -32,8 +32,9 @@ pub struct Duties {
     pub next: Option<String>,
 }
 
-/// Query parameters. Other parameters are ignored.
+/// Query parameters.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct DutiesQuery {
     /// The first slot.
     #[schemars(required)]

@@ -23,7 +23,7 @@ pub(crate) fn monitoring<V: NodeView>() -> RouteTable<V> {
 pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
     let decided = "Signers of each duty, in the format of the Go node's exporter";
     monitoring()
-        .get("/v1/status", "Node status", async |node: Node<V>, IgnoredParams {}| {
+        .get("/v1/status", "Node status", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.status().await))
         })
         .get("/v1/validators", "Validators with their state and the reason for it", validators::answer)
@@ -47,7 +47,7 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/reasons", "Why duties fail, and what to do", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.reasons()))
         })
-        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, IgnoredParams {}| {
+        .get("/v1/peers", "Connected and recent peers", async |node: Node<V>, NoParams {}| {
             Ok(Json(node.view.peers().await))
         })
         .get("/v1/node/identity", "Identity, in the Go node's format", async |node: Node<V>, NoParams {}| {

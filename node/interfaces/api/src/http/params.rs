@@ -1,5 +1,4 @@
-//! Route parameters. Unknown ones are rejected, or a mistyped filter would match everything. The routes of
-//! the first release ignore them, as existing scripts expect.
+//! Route parameters. Unknown ones are rejected, or a mistyped filter would match everything.
 
 use std::error::Error;
 
@@ -47,7 +46,7 @@ impl Params for NoParams {
     const READS_BODY: bool = false;
 }
 
-/// Parameters are ignored: scrapers, probes and scripts add their own.
+/// Parameters are ignored: scrapers and probes add their own.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct IgnoredParams {}
 

@@ -533,10 +533,8 @@ async fn the_openapi_document_on_file_is_the_one_of_the_code_and_unknown_paramet
     let document: serde_json::Value = serde_json::from_str(&text).unwrap();
     let paths = document["paths"].as_object().unwrap();
     assert!(paths.len() > 15);
-    let is_strict = |path: &str| !["/v1/status", "/v1/duties", "/v1/peers"].contains(&path);
-    for (path, _) in paths
-        .iter()
-        .filter(|(path, methods)| path.starts_with("/v1/") && is_strict(path) && methods["get"].is_object())
+    for (path, _) in
+        paths.iter().filter(|(path, methods)| path.starts_with("/v1/") && methods["get"].is_object())
     {
         let (code, body) = get(format!("{base}{path}?colour=red")).await;
         assert!(code == 400 && body.contains("colour"), "{path}: {body}");
@@ -567,11 +565,8 @@ async fn the_address_of_the_metrics_has_nothing_else() {
 }
 
 #[tokio::test]
-async fn the_first_routes_ignore_unknown_parameters() {
+async fn a_scraper_may_add_parameters() {
     let base = start().await;
-    for path in ["/v1/status?", "/v1/duties?from_slot=1&to_slot=2&", "/v1/peers?", "/metrics?"] {
-        let plain = get(format!("{base}{path}")).await;
-        let more = get(format!("{base}{path}_=1&x")).await;
-        assert_eq!((more.0, more.1), (200, plain.1), "{path}");
-    }
+    let plain = get(format!("{base}/metrics")).await;
+    assert_eq!(get(format!("{base}/metrics?_=1&x")).await, (200, plain.1));
 }
