@@ -172,7 +172,7 @@ groups:
             {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstandbynobodyactive'
 
-      # Every part that has no rule of its own, the loss of all committees, and nodes of a version without causes.
+      # Every part that has no rule of its own, and the loss of all committees.
       - alert: CapstanNotReady
         expr: >-
           capstan:paging_part{
@@ -181,7 +181,6 @@ groups:
           }
           or capstan:paging_part{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
           or capstan:paging_part{part="committee"} and on (instance, job) capstan_cause{code="no_committee_works", is_obstacle="true"}
-          or capstan_ready == 0 unless on (instance, job) capstan_cause
         for: 5m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }

@@ -45,7 +45,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="capstan", instance="b"}', values: '0x120' }
-      - { series: 'capstan_ready{job="capstan", instance="old version"}', values: '0x120' }
+      - { series: 'capstan_cause{job="capstan", instance="busy", code="overloaded", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted", reason=""}', values: '0+9x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="not_decided"}', values: '0+1x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="c", role="attester", outcome="submitted", reason=""}', values: '7x120' }
@@ -72,7 +72,7 @@ tests:
         eval_time: 100m
         exp_samples:
           - { labels: '{alertname="CapstanDown", instance="b"}', value: 1 }
-          - { labels: '{alertname="CapstanNotReady", instance="old version"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", instance="busy"}', value: 1 }
           - { labels: '{alertname="CapstanDutiesFail", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanSharesNotReady", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanShareUnusable", instance="a"}', value: 1 }
@@ -793,7 +793,6 @@ tests:
     input_series:
       - { series: 'capstan_cause{job="capstan", instance="a", team="x", code="clock_off", fault="this_machine", stops="all_duties", urgency="page", is_obstacle="true", is_root="true"}', values: '1x15' }
       - { series: 'capstan_cause{job="capstan", instance="b", team="x", code="overloaded", fault="this_machine", stops="some_duties", urgency="page", is_obstacle="true", is_root="true"}', values: '1x15' }
-      - { series: 'capstan_ready{job="capstan", instance="old", team="x"}', values: '0x15' }
       - { series: 'capstan_cause{job="capstan", instance="c", team="x", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x15' }
       - { series: 'capstan_committee_validators{job="capstan", instance="c", team="x", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x15' }
       - { series: 'capstan_committee_validators{job="capstan", instance="c", team="x", committee="0x02", common_operator="7", state="no_quorum", acknowledged="false"}', values: '2x15' }
@@ -802,7 +801,7 @@ tests:
         eval_time: 15m
         exp_samples:
           - { labels: '{alertname="CapstanClockOff", team="x"}', value: 1 }
-          - { labels: '{alertname="CapstanNotReady", team="x"}', value: 2 }
+          - { labels: '{alertname="CapstanNotReady", team="x"}', value: 1 }
           - { labels: '{alertname="CapstanCommitteeWithoutQuorum", team="x"}', value: 1 }
           - { labels: '{alertname="CapstanCommitteesDown", team="x"}', value: 1 }
 

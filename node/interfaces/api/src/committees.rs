@@ -120,17 +120,10 @@ impl Committees {
 }
 
 impl Committee {
-    /// The health state; for older nodes, from `taking_part`.
+    /// The health state.
     #[must_use]
     pub fn health(&self) -> State {
-        if !self.state.is_empty() {
-            return State::parse(&self.state).unwrap_or_default();
-        }
-        match self.taking_part.checked_sub(self.quorum) {
-            None => State::NoQuorum,
-            Some(0) => State::NeedsEveryone,
-            Some(_) => State::Working,
-        }
+        State::parse(&self.state).unwrap_or_default()
     }
 
     /// Whether acknowledged as dead, and not seen working since.

@@ -107,7 +107,10 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> R
                 break;
             }
         }
-        Ok(Json(Rewards::joined(parts)))
+        let all = Rewards::joined(parts);
+        let rest_to_epoch =
+            all.span().and_then(|(first, _)| first.checked_sub(1)).filter(|rest| *rest >= from);
+        Ok(Json(Rewards { rest_to_epoch, ..all }))
     })
     .await
 }

@@ -152,11 +152,8 @@ impl Client {
     /// The first scheduled fork whose messages the signer would refuse.
     fn find_unknown_fork(&self) -> Result<Option<ForkRow>> {
         for fork in self.chain.network.forks.rows().iter().filter(|fork| fork.epoch != Epoch::FAR_FUTURE) {
-            match self.call(&WireRequest::KnowsDomain(fork.domain)) {
-                Ok(WireResponse::Accepted(false)) => return Ok(Some(*fork)),
-                // An older signer refuses this request.
-                Ok(_) | Err(SignerError::Refused(_)) => {}
-                Err(error) => return Err(error),
+            if matches!(self.call(&WireRequest::KnowsDomain(fork.domain))?, WireResponse::Accepted(false)) {
+                return Ok(Some(*fork));
             }
         }
         Ok(None)

@@ -169,8 +169,7 @@ impl RewardsSource {
             "to_epoch": range.to_epoch,
             "from_day": range.from_day.map(|day| day.to_string()),
             "to_day": range.to_day.map(|day| day.to_string()),
-            // An older node refuses a parameter that it does not know.
-            "by_day": range.by_day.then_some(true),
+            "by_day": range.by_day,
             "owners": args.owner,
             "operators": args.operator,
             "indices": args.validator,
@@ -214,10 +213,8 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> a
     let mut progress = None;
     loop {
         let part = source.fetch_page(args, &range).await?;
-        // Older nodes signal more pages only by a later first epoch.
         let first = part.span().map(|(first, _)| first);
-        let later = first.filter(|first| range.from_epoch.is_some_and(|from| from < *first));
-        let rest = part.rest_to_epoch.or(later.map(|first| first - 1));
+        let rest = part.rest_to_epoch;
         ensure!(
             range.to_epoch.is_none_or(|to| first <= Some(to) && rest < Some(to)),
             "the node returned different epochs than requested"

@@ -55,10 +55,11 @@ pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
         None => Source::answering(&args.place).await?,
     };
     let status = source.status().await?;
-    // A node of an older version has no such route.
-    let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
-    let (owners, clusters) = (OwnersText(&clusters.owners), ClustersText(&clusters.clusters));
-    out.result(&status, format!("{}{clusters}{owners}", StatusText(&status)))?;
+    let clusters = match source.ask::<Clusters>("/v1/clusters").await {
+        Ok(all) => format!("{}{}", ClustersText(&all.clusters), OwnersText(&all.owners)),
+        Err(error) => format!("\nclusters    not known: {error:#}"),
+    };
+    out.result(&status, format!("{}{clusters}", StatusText(&status)))?;
     if args.ready && !status.ready { Err(reported(Exit::Failed, "the node is not ready")) } else { Ok(()) }
 }
 
@@ -177,11 +178,6 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
 
 fn write_causes(f: &mut fmt::Formatter<'_>, status: &Status) -> fmt::Result {
     let all = &status.causes;
-    // Older nodes send no causes.
-    if all.is_empty() {
-        status.not_ready_because.iter().try_for_each(|why| writeln!(f, "  because {why}"))?;
-        return status.notes.iter().try_for_each(|note| writeln!(f, "  note: {note}"));
-    }
     causes::roots(all).try_for_each(|root| {
         let lead = if causes::is_obstructing(root, all) { "  because" } else { "  note:" };
         causes::write(f, lead, root, all)?;

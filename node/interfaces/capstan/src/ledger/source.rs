@@ -235,7 +235,7 @@ impl Source {
     async fn page(&self, query: &DutiesQuery, selection: &Selection) -> anyhow::Result<api::Duties> {
         let mut page: api::Duties =
             self.send(Method::GET, "/v1/duties", |request| request.query(query)).await?;
-        // The query cannot state every selection, and an older node ignores `validators`.
+        // The query cannot state every selection.
         page.duties.retain(|record| selection.admits(record));
         Ok(page)
     }

@@ -299,7 +299,7 @@ pub async fn write(
         let (_, missing) = gatherer.gather((head, &wanted), rules.deploy_block, &clients, reporter).await;
         gatherer.store.give(&mut wanted, &mut file)?;
         let file = file.into_inner()?;
-        // A file without proofs suits earlier versions.
+        // A file without proofs keeps the head that announces none.
         if file.metadata()?.len() > head.length {
             file.write_all_at(&head.to_bytes_with_proofs(), 0)?;
         }

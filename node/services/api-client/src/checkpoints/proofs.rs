@@ -63,16 +63,7 @@ async fn store(
             url.query_pairs_mut()
                 .append_pair("block", &block.to_string())
                 .append_pair("operator", &operator.to_string());
-            let answer = get(&url, redirects, 0).await.map_err(|failure| match failure {
-                // Old nodes reject `operator`.
-                Failure::Permanent(why) if why.starts_with("HTTP 400") => {
-                    permanent("the node serves no proofs: it needs an upgrade")
-                }
-                other @ (Failure::Transient(_)
-                | Failure::Postponed(..)
-                | Failure::Permanent(_)
-                | Failure::Store(_)) => other,
-            })?;
+            let answer = get(&url, redirects, 0).await?;
             receive(answer, 0..MAX_BYTES, MIN_SPEED, to).await
         }
     }

@@ -235,15 +235,11 @@ async fn a_file_with_proofs_agrees_with_one_without_and_gives_them_from_disk_and
 }
 
 #[tokio::test]
-async fn a_node_is_asked_for_one_operators_proofs_and_released_sources_say_why_they_have_none() {
+async fn a_node_is_asked_for_one_operators_proofs_and_sources_without_any_say_why() {
     let dir = Directory::new();
     let answer = async |Path(node): Path<String>, RawQuery(query): RawQuery| {
         assert_eq!(query.unwrap(), "block=256&operator=4");
-        match node.as_str() {
-            "current" => (StatusCode::OK, with_proofs().1),
-            "empty" => (StatusCode::OK, Vec::new()),
-            _ => (StatusCode::BAD_REQUEST, br#"{"error":"unknown field `operator`"}"#.to_vec()),
-        }
+        if node == "current" { with_proofs().1 } else { Vec::new() }
     };
     let url = serve(
         Router::new().route("/{node}/v1/checkpoint", get(answer)).route("/file", get(async || honest().1)),
@@ -254,7 +250,6 @@ async fn a_node_is_asked_for_one_operators_proofs_and_released_sources_say_why_t
     std::fs::write(dir.path("file"), honest().1).unwrap();
     for (source, why) in [
         (at("empty/"), "no proofs for this operator"),
-        (at("released/"), "needs an upgrade"),
         (at("file"), "the checkpoint file has no proofs"),
         (Source::File(dir.path("file")), "the checkpoint file has no proofs"),
     ] {

@@ -130,32 +130,20 @@ fn judge_heard(activity: Activity, own: Option<&Status>, has_observer_failed: bo
     }
 }
 
-/// Whether a message of an older node, which has no codes, is about committees without a quorum.
-fn is_quorum_message(sentence: &str) -> bool {
-    (sentence.starts_with("committee 0x") && sentence.contains(" has no quorum: "))
-        || sentence.ends_with(" more committees have no quorum")
-}
-
 /// Returns why a node cannot do this validator's duties: faults of the node, or of this committee. Its other
 /// committees are ignored.
 fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
-    let is_of_the_node = |(place, sentence): &(usize, &String)| match status.not_ready_codes.get(*place) {
-        Some(code) => code != Code::NoCommitteeWorks.name(),
-        None => !is_quorum_message(sentence),
+    let is_of_the_node = |(place, _): &(usize, &String)| {
+        status.not_ready_codes.get(*place).is_none_or(|code| code != Code::NoCommitteeWorks.name())
     };
     let of_the_node = status.not_ready_because.iter().enumerate().filter(is_of_the_node);
     let mut why: Vec<_> = of_the_node.map(|(_, sentence)| sentence.clone()).collect();
     if !status.ready && status.not_ready_because.is_empty() {
         why.push("it gives no reason".to_owned());
     }
-    let Some(Validator { committee_id, committee_state, .. }) = validator else { return why };
-    if let Some(state) = committee_state {
+    if let Some(state) = validator.and_then(|validator| validator.committee_state.as_deref()) {
         let is_failing = State::parse(state).is_some_and(State::is_failing);
         why.extend(is_failing.then(|| format!("this validator's committee does no duties there ({state})")));
-    } else {
-        let all = status.not_ready_because.iter().chain(&status.notes);
-        let own = format!("committee {committee_id} ");
-        why.extend(all.filter(|sentence| is_quorum_message(sentence) && sentence.starts_with(&own)).cloned());
     }
     why
 }
@@ -199,14 +187,11 @@ fn judge_share(one: &mut Candidate, known: &KnownValidators) -> Verdict {
 mod tests {
     use super::*;
 
-    const DEAD: &str =
-        "committee 0x01 (1 validators) has no quorum: no messages from operators 7, 8 since slot 9";
-
-    fn answer(status: &Status, committee_id: &str, state: Option<&str>) -> Answer {
-        let (committee_id, committee_state) = (committee_id.to_owned(), state.map(str::to_owned));
+    fn answer(status: &Status, state: &str) -> Answer {
+        let committee_state = Some(state.to_owned());
         let mut status = status.clone();
         status.registry.block = Some(5);
-        judge_synced(&status, Some(&Validator { committee_id, committee_state, ..Validator::default() }), 5).0
+        judge_synced(&status, Some(&Validator { committee_state, ..Validator::default() }), 5).0
     }
 
     fn unready(because: &[&str], codes: &[Code]) -> Status {
@@ -222,28 +207,19 @@ mod tests {
         let (ready, alone) =
             (Status { ready: true, ..Status::default() }, unready(&["?"], &[Code::NoCommitteeWorks]));
         for status in [&ready, &alone] {
-            let answers = ["idle", "working", "no_quorum", "never_decides"]
-                .map(|state| answer(status, "0x02", Some(state)));
+            let answers =
+                ["idle", "working", "no_quorum", "never_decides"].map(|state| answer(status, state));
             assert_eq!(answers, [Answer::Yes, Answer::Yes, Answer::No, Answer::No]);
         }
         let cut_off = unready(&["?", "?"], &[Code::NoPeers, Code::NoCommitteeWorks]);
-        assert_eq!(answer(&cut_off, "0x02", Some("idle")), Answer::No);
+        assert_eq!(answer(&cut_off, "idle"), Answer::No);
     }
 
     #[test]
     fn a_committee_that_is_not_judged_is_not_known_to_work() {
         let ready = Status { ready: true, ..Status::default() };
         for state in ["unknown", "of_a_later_version"] {
-            assert_eq!(answer(&ready, "0x02", Some(state)), Answer::Unknown, "{state}");
+            assert_eq!(answer(&ready, state), Answer::Unknown, "{state}");
         }
-    }
-
-    #[test]
-    fn an_older_node_is_understood_by_its_sentences() {
-        let noted = Status { ready: true, notes: vec![DEAD.to_owned()], ..Status::default() };
-        for status in [unready(&[DEAD, "2 more committees have no quorum"], &[]), noted] {
-            assert_eq!(["0x01", "0x02"].map(|id| answer(&status, id, None)), [Answer::No, Answer::Yes]);
-        }
-        assert_eq!(answer(&unready(&[DEAD, "preparing duties"], &[]), "0x02", None), Answer::No);
     }
 }

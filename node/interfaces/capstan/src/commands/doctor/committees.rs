@@ -30,9 +30,7 @@ pub(super) fn check(all: &[Committee]) -> Finding {
         counted.iter().min_by_key(|one| (Reverse(one.health()), Reverse(one.registered_validators)));
     if let Some((one, code)) = gravest.and_then(|one| Some((one, code_of(one)?))) {
         let operators: Vec<_> = one.operators.iter().map(|member| member.operator).collect();
-        // Older nodes send no summary.
-        let words = if one.summary.is_empty() { "too few operators" } else { &one.summary };
-        parts.push(format!("that of operators {} has {words}", listed(&operators)));
+        parts.push(format!("that of operators {} has {}", listed(&operators), one.summary));
         let grade = if working == 0 && unknown == 0 { Grade::Failed } else { Grade::Warning };
         return grade.of(WHAT, parts.join("; "), code.remedy()).with_code(code);
     }
@@ -85,21 +83,11 @@ mod tests {
     }
 
     #[test]
-    fn absent_operators_are_named_and_an_older_nodes_lost_quorum_fails() {
+    fn absent_operators_are_named() {
         let absent = api::Member { operator: 7, duties: 10, took_part: 1, ..api::Member::default() };
         let operators = [vec![absent], vec![api::Member::default(); 3]].concat();
-        let with = |taking_part| {
-            check(&[Committee {
-                quorum: 3,
-                taking_part,
-                operators: operators.clone(),
-                ..Committee::default()
-            }])
-        };
-        assert_eq!(
-            [4, 3, 2].map(|present| with(present).grade),
-            [Grade::Warning, Grade::Warning, Grade::Failed]
-        );
-        assert!(with(4).detail.ends_with("operator 7 missed most duties"));
+        let found = check(&[Committee { quorum: 3, operators, ..committee("working", false) }]);
+        assert_eq!(found.grade, Grade::Warning);
+        assert!(found.detail.ends_with("operator 7 missed most duties"));
     }
 }

@@ -14,7 +14,7 @@ use crate::commands::causes;
 pub(crate) struct Diagnosis {
     #[serde(flatten)]
     pub report: Report,
-    /// The running node's causes; for a stopped or older node, those the checks found.
+    /// The running node's causes; for a stopped node, those the checks found.
     causes: Vec<Cause>,
 }
 
@@ -22,10 +22,7 @@ impl Diagnosis {
     pub(super) fn new(checks: Vec<Finding>, status: Option<&Status>, role: Role) -> Self {
         let reasons = checks.iter().filter_map(|finding| finding.reason.clone()).collect();
         let found = daemon::view::causes(&judge(reasons, role));
-        // Older nodes send messages but no causes.
-        let is_told =
-            |status: &&Status| !status.causes.is_empty() || (status.ready && status.notes.is_empty());
-        let causes = status.filter(is_told).map_or_else(|| found.clone(), |status| status.causes.clone());
+        let causes = status.map_or_else(|| found.clone(), |status| status.causes.clone());
         let place = |finding: Finding| {
             let finding = refine_stall_code(finding, &causes);
             let same = causes.iter().chain(&found).find(|cause| finding.code.as_ref() == Some(&cause.code));
@@ -92,21 +89,18 @@ mod tests {
     }
 
     #[test]
-    fn without_a_node_that_tells_them_the_causes_come_from_the_checks() {
+    fn without_a_running_node_the_causes_come_from_the_checks() {
         let offset = ClockOffset { ahead_millis: 3_600_000, error_millis: 5 };
-        let older = Status { not_ready_because: vec!["something".into()], ..Status::default() };
-        for status in [None, Some(&older)] {
-            let clock =
-                Grade::Failed.of("clock", "", "").because(Reason::ClockOff { offset, slot_millis: 12_000 });
-            let diagnosis = Diagnosis::new(vec![old_head(), clock], status, Role::Operator);
-            assert_eq!(diagnosis.causes[0].code, "clock_off");
-            assert_eq!(diagnosis.report.checks[0].explained_by.as_deref(), Some("clock_off"));
-            let text = diagnosis.to_string();
-            assert!(
-                text.contains("\nfirst cause: this machine's clock") && !text.contains("client sync"),
-                "{text}"
-            );
-        }
+        let clock =
+            Grade::Failed.of("clock", "", "").because(Reason::ClockOff { offset, slot_millis: 12_000 });
+        let diagnosis = Diagnosis::new(vec![old_head(), clock], None, Role::Operator);
+        assert_eq!(diagnosis.causes[0].code, "clock_off");
+        assert_eq!(diagnosis.report.checks[0].explained_by.as_deref(), Some("clock_off"));
+        let text = diagnosis.to_string();
+        assert!(
+            text.contains("\nfirst cause: this machine's clock") && !text.contains("client sync"),
+            "{text}"
+        );
     }
 
     #[test]

@@ -31,10 +31,6 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     let ready = ready.saturating_sub(status.safety.held());
     findings.extend((ready > 0).then(|| Grade::Ok.of("shares", format!("{ready} of {mine} can sign"), "")));
     let all = &status.causes;
-    if all.is_empty() {
-        // Older nodes send no causes.
-        findings.extend(status.notes.iter().map(|note| Grade::Warning.of("note", note, NOTE)));
-    }
     let is_note =
         |cause: &&Cause| !cause.is_obstacle && (cause.explained_by.is_some() || !is_obstructing(cause, all));
     findings.extend(all.iter().filter(is_note).map(note));
@@ -47,13 +43,13 @@ fn readiness(status: &Status) -> Finding {
     if status.ready {
         return Grade::Ok.of(what, "ready", "");
     }
-    let Some(first) = all.first() else {
-        let advice = "fix the listed problems; `capstan status` shows the progress of the first sync";
-        return Grade::Failed.of(what, status.not_ready_because.join("; "), advice);
-    };
     let named: Vec<_> =
         roots(all).filter(|root| is_obstructing(root, all)).map(|root| root.sentence.as_str()).collect();
-    with_remedy(Grade::Failed.of(what, named.join("; "), ""), first)
+    let failed = Grade::Failed.of(what, named.join("; "), "");
+    match all.first() {
+        Some(first) => with_remedy(failed, first),
+        None => failed,
+    }
 }
 
 /// Reports a note. A harmless one, such as having no validators yet, is no warning.
@@ -77,21 +73,14 @@ mod tests {
     }
 
     #[test]
-    fn an_older_nodes_reasons_and_starvation_fail_and_its_notes_warn() {
+    fn obstacles_and_starvation_fail() {
         let ready = Status { ready: true, ..Status::default() };
         assert_eq!(graded(&ready), [(Grade::Ok, "node"), (Grade::Ok, "lag")]);
-        let troubled = Status {
-            not_ready_because: vec!["duties fail".into(), "no peers".into()],
-            notes: vec!["a spare is optimistic".into()],
-            lag: api::Lag { millis: 900, is_starved: true },
-            ..Status::default()
-        };
-        assert_eq!(
-            graded(&troubled),
-            [(Grade::Failed, "node"), (Grade::Failed, "lag"), (Grade::Warning, "note")]
-        );
+        let lag = api::Lag { millis: 900, is_starved: true };
+        let troubled = Status { lag, ..status_with(vec![Reason::NoPeers]) };
+        assert_eq!(graded(&troubled), [(Grade::Failed, "node"), (Grade::Failed, "lag")]);
         let details: Vec<_> = check(&troubled).into_iter().map(|finding| finding.detail).collect();
-        assert_eq!(details, ["duties fail; no peers", "scheduling delay is 900 ms", "a spare is optimistic"]);
+        assert_eq!(details, [troubled.not_ready_because[0].as_str(), "scheduling delay is 900 ms"]);
     }
 
     #[test]

@@ -182,7 +182,7 @@ async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
     let (_, words, answers) = serve_nodes(&chain).await;
     chain.place.write("deposits", &json!([deposit(0, 0, 1, OWNER)]).to_string(), 0o600);
     let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
-    // Nodes of a release that does not read the deposit queue.
+    // No node tells of the deposit queue.
     (0..=4).for_each(|id| answers.lock().unwrap()[id]["stakes"] = Value::Null);
     expect(&chain, 3, &words, "may be waiting in the queue");
     let words = format!("{words} --waive deposit_queue");
