@@ -6,12 +6,16 @@
 mod rlp;
 #[cfg(test)]
 mod tests;
-mod trie;
 
-use alloy_primitives::{Address, Bloom, keccak256};
+use std::collections::BTreeMap;
+
+use alloy_primitives::{Address, Bloom, Bytes, keccak256};
+use alloy_rlp::Decodable;
+use alloy_trie::nodes::{RlpNode, TrieNode};
+use alloy_trie::proof::{ProofNodes, ProofRetainer, verify_proof};
+use alloy_trie::{HashBuilder, Nibbles};
 use ssz_derive::{Decode, Encode};
 
-use self::trie::Trie;
 use crate::Root;
 
 /// Maximum topics per log.
@@ -85,27 +89,57 @@ fn decode_outcome(receipt: &[u8]) -> Option<(bool, Vec<Log>)> {
     Some((rlp::bytes(status)? == [1], logs))
 }
 
+/// The trie's key for a transaction's index.
+fn key_of(index: u32) -> Nibbles {
+    Nibbles::unpack(alloy_rlp::encode(index))
+}
+
+/// How many nibbles of the key a node uses. `None` if it embeds a child: a receipt is too long for that.
+fn nibbles_used(node: &TrieNode) -> Option<usize> {
+    match node {
+        TrieNode::Branch(branch) => branch.stack.iter().all(RlpNode::is_hash).then_some(1),
+        TrieNode::Extension(extension) => extension.child.is_hash().then_some(extension.key.len()),
+        TrieNode::Leaf(leaf) => Some(leaf.key.len()),
+        TrieNode::EmptyRoot => None,
+    }
+}
+
 /// All receipts of a block.
-pub struct ReceiptTrie(Trie);
+pub struct ReceiptTrie {
+    root: Root,
+    nodes: ProofNodes,
+    count: usize,
+}
 
 impl ReceiptTrie {
     /// Builds the trie; receipts are in block order.
     #[must_use]
     pub fn new(receipts: &[Receipt]) -> Self {
-        let entry = |(index, receipt): (usize, &Receipt)| (alloy_rlp::encode(index), receipt.encode());
-        Self(Trie::new(receipts.iter().enumerate().map(entry)))
+        // The builder takes keys in ascending order, which is not that of the indices.
+        let sorted: BTreeMap<Nibbles, &Receipt> = (0..=u32::MAX).map(key_of).zip(receipts).collect();
+        let retainer = ProofRetainer::new(sorted.keys().copied().collect());
+        let mut builder = HashBuilder::default().with_proof_retainer(retainer);
+        for (key, receipt) in sorted {
+            builder.add_leaf(key, &receipt.encode());
+        }
+        let root = builder.root();
+        Self { root, nodes: builder.take_proof_nodes(), count: receipts.len() }
     }
 
     /// The `receiptsRoot` of the block's header.
     #[must_use]
     pub const fn root(&self) -> Root {
-        self.0.root
+        self.root
     }
 
     /// The proof of a receipt, if there is one at this index. `block` is the block's number.
     #[must_use]
     pub fn prove(&self, block: u64, index: u32) -> Option<ReceiptProof> {
-        Some(ReceiptProof { block, index, nodes: self.0.path(&alloy_rlp::encode(index))? })
+        if usize::try_from(index).ok()? >= self.count {
+            return None;
+        }
+        let path = self.nodes.matching_nodes_sorted(&key_of(index));
+        Some(ReceiptProof { block, index, nodes: path.iter().map(|(_, node)| node.to_vec()).collect() })
     }
 }
 
@@ -165,8 +199,23 @@ impl ReceiptProof {
         if self.root() != receipts_root {
             return Err(ProofError::OtherRoot);
         }
-        let receipt = trie::verify_proof(receipts_root, &alloy_rlp::encode(self.index), &self.nodes);
-        let (succeeded, logs) = receipt.and_then(decode_outcome).ok_or(ProofError::Malformed)?;
+        let receipt = self.proven_receipt(receipts_root).ok_or(ProofError::Malformed)?;
+        let (succeeded, logs) = decode_outcome(&receipt).ok_or(ProofError::Malformed)?;
         succeeded.then_some(logs).ok_or(ProofError::Failed)
+    }
+
+    /// The receipt in the last node, if the nodes lead there from `root`.
+    fn proven_receipt(&self, root: Root) -> Option<Vec<u8>> {
+        let key = key_of(self.index);
+        let decoded = self.nodes.iter().map(|node| TrieNode::decode(&mut node.as_slice()).ok());
+        let mut decoded = decoded.collect::<Option<Vec<_>>>()?;
+        // `verify_proof` panics on a path of over 64 nibbles, which anyone can make under their own root.
+        if decoded.iter().map(nibbles_used).sum::<Option<usize>>()? != key.len() {
+            return None;
+        }
+        let TrieNode::Leaf(leaf) = decoded.pop()? else { return None };
+        let nodes: Vec<Bytes> = self.nodes.iter().map(|node| Bytes::copy_from_slice(node)).collect();
+        verify_proof(root, key, Some(leaf.value.clone()), &nodes).ok()?;
+        Some(leaf.value)
     }
 }

@@ -1,11 +1,12 @@
 //! The wall clock, and timestamps as text.
 //!
-//! No other module of the program reads the system's time (`interfaces/capstan/tests/project/clock.rs` enforces that), so
-//! the simulator has one clock to replace.
+//! No other module of the program reads the system's time (`interfaces/capstan/tests/project/clock.rs`
+//! enforces that), so the simulator has one clock to replace.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use time::OffsetDateTime;
+/// The end of the year 9999: later moments cannot be formatted.
+const LAST_MILLIS: u64 = 253_402_300_799_999;
 
 /// The current wall-clock time. Unlike an `Instant`, it jumps when the system's clock is set.
 pub fn now() -> SystemTime {
@@ -35,20 +36,8 @@ pub fn unix_micros() -> u64 {
 /// Formats as ISO 8601 in UTC with milliseconds, such as `2023-12-10T09:46:49.972Z`. Clamps to the end of the
 /// year 9999.
 pub fn iso8601(unix_millis: u64) -> String {
-    let at = OffsetDateTime::from_unix_timestamp_nanos(i128::from(unix_millis) * 1_000_000);
-    at.map_or_else(
-        |_| "9999-12-31T23:59:59.999Z".to_owned(),
-        |at| {
-            format!(
-                "{}T{:02}:{:02}:{:02}.{:03}Z",
-                at.date(),
-                at.hour(),
-                at.minute(),
-                at.second(),
-                at.millisecond()
-            )
-        },
-    )
+    let moment = UNIX_EPOCH + Duration::from_millis(unix_millis.min(LAST_MILLIS));
+    humantime::format_rfc3339_millis(moment).to_string()
 }
 
 #[cfg(test)]
@@ -63,6 +52,7 @@ mod tests {
             (1_702_201_609_972, "2023-12-10T09:46:49.972Z"),
             (1_735_689_599_999, "2024-12-31T23:59:59.999Z"),
             (4_107_542_400_000, "2100-03-01T00:00:00.000Z"),
+            (u64::MAX, "9999-12-31T23:59:59.999Z"),
         ] {
             assert_eq!(iso8601(millis), text);
         }

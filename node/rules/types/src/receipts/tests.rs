@@ -1,5 +1,4 @@
-//! The trie against Ethereum's published roots, and proofs that are true, moved or changed. Those of a real
-//! client's blocks: `execution`.
+//! Proofs that are true, moved or changed. Those of a real client's blocks: `execution`.
 
 use ssz::Encode;
 
@@ -15,28 +14,30 @@ fn receipts(count: u32) -> Vec<Receipt> {
     (0..count).map(receipt).collect()
 }
 
-/// `puppy` and `dogs` of Ethereum's trie tests. They have extensions, values in branches and nodes within
-/// their parents.
+/// Proofs are stored and passed on, so their bytes are fixed: the nodes from the root to the leaf.
 #[test]
-fn published_roots_are_met_and_each_key_is_proven() {
-    let puppy = [("do", "verb"), ("horse", "stallion"), ("doge", "coin"), ("dog", "puppy")];
-    let dogs = [("doe", "reindeer"), ("dog", "puppy"), ("dogglesworth", "cat")];
-    for (entries, root) in [
-        (&puppy[..], "0x5991bb8c6514148a29db676a14ac506cd2cd5775ace63c30a4fe457715e9ac84"),
-        (&dogs[..], "0x8aad789dff2f538bca5d8ea56e8abe10f4c7ba3a5dea95fea4cd6e7c3a1168d3"),
-        (&dogs[..0], "0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421"),
-    ] {
-        let owned = entries.iter().map(|(key, value)| (key.as_bytes().to_vec(), value.as_bytes().to_vec()));
-        let made = Trie::new(owned);
-        assert_eq!(made.root.to_string(), root);
-        for (key, value) in entries {
-            let path = made.path(key.as_bytes()).unwrap();
-            assert_eq!(trie::verify_proof(made.root, key.as_bytes(), &path), Some(value.as_bytes()));
-        }
-        for absent in ["", "d", "dogg", "horses"] {
-            assert_eq!(made.path(absent.as_bytes()), None);
-        }
-    }
+fn a_proof_has_the_nodes_of_the_yellow_paper() {
+    let all = receipts(2);
+    let leaf = |path: u8, index: usize| rlp::list([rlp::string(&[path]), rlp::string(&all[index].encode())]);
+    // The keys are 0x80 and 0x01. A leaf's path is 3 and the key's second nibble.
+    let first = leaf(0x30, 0);
+    let second = leaf(0x31, 1);
+    let mut children = vec![rlp::string(&[]); 17];
+    children[8] = rlp::string(keccak256(&first).as_slice());
+    children[0] = rlp::string(keccak256(&second).as_slice());
+    let stored = ReceiptProof { block: 5, index: 1, nodes: vec![rlp::list(children), second] };
+    let trie = ReceiptTrie::new(&all);
+    assert_eq!(stored.verify(trie.root()).as_ref(), Ok(&all[1].logs));
+    assert_eq!(trie.prove(5, 1), Some(stored));
+}
+
+#[test]
+fn a_path_that_is_longer_than_any_key_is_malformed() {
+    let long_path = [[0x20].as_slice(), [0; 32].as_slice()].concat();
+    let leaf = rlp::list([rlp::string(&long_path), rlp::string(&receipts(1)[0].encode())]);
+    let extension = rlp::list([rlp::string(&[0x18]), rlp::string(keccak256(&leaf).as_slice())]);
+    let proof = ReceiptProof { block: 5, index: 0, nodes: vec![extension, leaf] };
+    assert_eq!(proof.verify(proof.root()), Err(ProofError::Malformed));
 }
 
 #[test]

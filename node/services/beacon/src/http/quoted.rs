@@ -1,43 +1,12 @@
 //! Integers as the Beacon API writes them: quoted decimal strings. Bare numbers are accepted too, as some
 //! nodes send them.
 
-use serde::de::{Error, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::fmt;
+use serde::{Deserialize, Serialize};
 
 /// An unsigned integer as a JSON string.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Quoted(pub u64);
-
-impl Serialize for Quoted {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(&self.0)
-    }
-}
-
-impl<'de> Deserialize<'de> for Quoted {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(QuotedVisitor)
-    }
-}
-
-struct QuotedVisitor;
-
-impl Visitor<'_> for QuotedVisitor {
-    type Value = Quoted;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an unsigned 64-bit integer, as a decimal string")
-    }
-
-    fn visit_str<E: Error>(self, text: &str) -> Result<Quoted, E> {
-        text.parse().map(Quoted).map_err(|_| E::invalid_value(serde::de::Unexpected::Str(text), &self))
-    }
-
-    fn visit_u64<E: Error>(self, value: u64) -> Result<Quoted, E> {
-        Ok(Quoted(value))
-    }
-}
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Quoted(#[serde(with = "serde_utils::quoted_u64")] pub u64);
 
 #[cfg(test)]
 mod tests {
