@@ -2,6 +2,8 @@
 //!
 //! A column that is zero or empty in every row is left out. Long text is wrapped within its column. Columns
 //! that still do not fit go on in a further table, which repeats those that name the rows.
+//!
+//! `comfy-table` does neither the first nor the last: it narrows the columns until figures break.
 
 use std::fmt;
 

@@ -1,5 +1,9 @@
 //! A persistent sorted map: clones share unchanged nodes, so cloning is free, a change copies only its path
 //! to the root, and a diff of two clones skips the shared nodes.
+//!
+//! `imbl::OrdMap` does the same, but its nodes have room for 16 entries however many they hold. An entry of
+//! 56 bytes takes about 90 there, or 130 if keys arrive in order, and at most 64 here. The node has several
+//! maps of every validator in the registry.
 
 use std::cmp::Ordering;
 use std::fmt;
