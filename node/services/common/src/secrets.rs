@@ -73,7 +73,7 @@ impl Secrets {
             let words = text.split(|letter: char| letter.is_whitespace() || letter == '"');
             let words = words.filter(|word| word.contains("://"));
             let urls: BTreeSet<_> =
-                words.flat_map(crate::urls::split).filter(|word| word.contains("://")).collect();
+                words.flat_map(crate::urls::split_if_list).filter(|word| word.contains("://")).collect();
             urls.into_iter().for_each(|url| self.add_url(url.trim_end_matches(['\'', ']'])));
         }
     }

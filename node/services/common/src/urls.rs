@@ -1,48 +1,32 @@
 //! Parses server URLs as users type them.
+//!
+//! A comma, a semicolon or a space ends a URL, and `/?#\` end a login. Wherever they mean something else,
+//! the user percent-encodes them.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
+use percent_encoding::percent_decode_str;
 use url::Url;
 use zeroize::Zeroizing;
 
-/// Characters that end a URL's login and host, but occur in generated passwords.
-const ENDS_HOST: [char; 4] = ['/', '?', '#', '\\'];
-const ESCAPED_IN_LOGIN: &AsciiSet = &CONTROLS.add(b'/').add(b'?').add(b'#').add(b'\\');
+/// The cause and remedy for a URL that [`has_at_after_host`].
+pub const AT_AFTER_HOST: &str =
+    "has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
 
-/// Normalises a URL: a bare `host:port` gets `http://`, and a password is escaped where necessary.
+/// Gives a bare `host:port` the scheme `http://`.
 #[must_use]
 pub fn with_scheme(text: &str) -> String {
     let text = text.trim();
-    if let Some((scheme, rest)) = text.split_once("://").filter(|_| has_scheme(text)) {
-        return format!("{scheme}://{}", with_escaped_login(rest));
-    }
-    let rest = with_escaped_login(text);
-    match parse_bare(&rest).and_then(|url| url.port()) {
-        Some(_) => format!("http://{rest}"),
-        None => text.to_owned(),
-    }
+    // A dummy scheme has no default port to drop.
+    let has_port = Url::parse(&format!("any://{text}")).is_ok_and(|url| url.port().is_some());
+    if has_port { format!("http://{text}") } else { text.to_owned() }
 }
 
-/// Parses with a dummy scheme, so that no default port is dropped.
-fn parse_bare(text: &str) -> Option<Url> {
-    Url::parse(&format!("any://{text}")).ok()
-}
-
-/// Whether a URL without its scheme begins with a host, rather than `user:` and part of a password.
-fn has_host(text: &str) -> bool {
-    let host = text.split(ENDS_HOST).next().unwrap_or_default();
-    !host.ends_with(':') && parse_bare(host).is_some()
-}
-
-/// Escapes the login only where necessary: in `host:1/a@b`, `/a@b` is a path.
-fn with_escaped_login(text: &str) -> String {
-    let Some((login, host)) = text.rsplit_once('@') else { return text.to_owned() };
-    let is_path = login.matches(ENDS_HOST).next().is_some_and(|end| "/?".contains(end)) && has_host(login);
-    if is_path || !login.contains(':') {
-        return text.to_owned();
-    }
-    let login = if decoded(login).is_some() { login.to_owned() } else { login.replace('%', "%25") };
-    format!("{}@{host}", utf8_percent_encode(&login, ESCAPED_IN_LOGIN))
+/// Whether what reads as `host:port` may be a user and the start of a password, as in `me:12/ab@host`.
+#[must_use]
+pub fn has_at_after_host(text: &str) -> bool {
+    let rest = text.split_once("://").map_or(text, |(_, rest)| rest);
+    rest.split_once(['/', '?', '#', '\\'])
+        .is_some_and(|(host, path)| host.contains(':') && path.contains('@'))
 }
 
 /// Percent-decodes `text`. `None` if the result is not UTF-8, which means that each `%` is literal.
@@ -60,70 +44,32 @@ pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
     Some(header)
 }
 
-/// Splits a list of URLs. The Go node separates them by `;`, other programs by commas or spaces. A password
-/// or path may contain these characters too, so they split only where one URL ends and another begins.
+/// Splits a list of URLs. The Go node separates them by `;`, other programs by commas or spaces.
 #[must_use]
 pub fn split(text: &str) -> Vec<&str> {
-    let mut rest = text.trim_matches(is_separator);
-    let mut addresses = Vec::new();
-    while let Some((one, more)) = rest
-        .match_indices(is_separator)
-        .map(|(at, _)| rest.split_at(at))
-        .find(|(before, after)| is_boundary(before, after))
-    {
-        addresses.push(one);
-        rest = more.trim_start_matches(is_separator);
-    }
-    addresses.extend(Some(rest).filter(|rest| !rest.is_empty()));
-    addresses
+    let is_separator = |letter: char| matches!(letter, ';' | ',') || letter.is_whitespace();
+    text.split(is_separator).filter(|url| !url.is_empty()).collect()
 }
 
-fn is_separator(letter: char) -> bool {
-    matches!(letter, ';' | ',') || letter.is_whitespace()
-}
-
-/// `after` begins with a separator.
-fn is_boundary(before: &str, after: &str) -> bool {
-    let before = before.split_once("://").map_or(before, |(_, rest)| rest);
-    let next = after.split(is_separator).find(|word| !word.is_empty()).unwrap_or_default();
-    if has_scheme(next) {
-        // As in `?upstreams=http://a,http://b`.
-        let is_in_query = before.split_once('?').is_some_and(|(_, query)| query.contains("://"));
-        let ends_password = next.split_once('@').is_some_and(|(login, _)| login.matches(':').count() == 1);
-        if ends_password && !before.contains('@') && !has_host(before) {
-            return false;
-        }
-        return !(is_in_query && after.starts_with(&format!(",{next}")) && !next.contains(['?', '@']));
-    }
-    let has_port = with_scheme(next) != next;
-    let is_login_ahead = after.split("://").next().is_some_and(|own| own.contains('@'));
-    if is_login_ahead {
-        // A login without `:` ends a password.
-        let is_whole = next.split_once('@').is_none_or(|(login, _)| login.contains(':'));
-        // But after a path, or after a login and a port, it is the next server's API key.
-        let has_ended = parse_bare(before)
-            .is_some_and(|url| !url.path().is_empty() || before.contains('@') && url.port().is_some());
-        return has_port && (is_whole || has_ended) && has_host(&with_escaped_login(before));
-    }
-    // Host names contain no separators.
-    has_port || !before.contains(ENDS_HOST)
+/// Like [`split`], but a text with a piece that is no URL stays whole. For hiding secrets: such a piece may
+/// be the rest of a password or of a webhook's path.
+#[must_use]
+pub fn split_if_list(text: &str) -> Vec<&str> {
+    let pieces = split(text);
+    if pieces.iter().all(|piece| with_scheme(piece).contains("://")) { pieces } else { vec![text] }
 }
 
 /// Normalises a setting's single URL.
 ///
 /// # Errors
-/// It holds several. The error does not quote them.
+/// It holds several, or its host is uncertain. The error does not quote it.
 pub fn only(text: &str) -> Result<String, &'static str> {
     match split(text).as_slice() {
         [] => Ok(String::new()),
+        [one] if has_at_after_host(one) => Err(AT_AFTER_HOST),
         [one] => Ok(with_scheme(one)),
-        _ => Err("there are several addresses: give one"),
+        _ => Err("there are several addresses: give one, and percent-encode , ; and spaces in it"),
     }
-}
-
-fn has_scheme(text: &str) -> bool {
-    text.split_once("://")
-        .is_some_and(|(scheme, _)| scheme.chars().all(|letter| letter.is_ascii_alphabetic()))
 }
 
 #[cfg(test)]
@@ -135,65 +81,50 @@ mod tests {
         for text in ["node:5052", "node:80", "127.0.0.1:8545/key", "[::1]:8545", "me:word@node:5052"] {
             assert_eq!(with_scheme(&format!(" {text}\r")), format!("http://{text}"));
         }
-        for text in ["node", "/data/geth.ipc", "ws://node:8546", "node:port", ""] {
+        for text in ["node", "/data/geth.ipc", "ws://node:8546", "http://me:word@node:1", "node:port", ""] {
             assert_eq!(with_scheme(text), text);
         }
     }
 
     #[test]
-    fn a_list_is_split_where_an_address_begins() {
+    fn a_list_is_split_at_every_separator() {
         for separator in [";", "; ", ",", " ", ";;", "\r\n"] {
-            for list in [["https://a/key", "ws://b"], ["a:1", "b:2"], ["http://a", "http://me:word@b"]] {
-                assert_eq!(split(&format!("{}{separator}", list.join(separator))), list);
+            for list in [["https://a/key", "ws://b"], ["a:1", "u:p@b:2"], ["http://a", "http://me:word@b"]] {
+                let text = format!("{}{separator}", list.join(separator));
+                assert_eq!(split(&text), list);
+                assert_eq!(split_if_list(&text), list);
             }
-        }
-        for one in ["http://me:a;b,c d@node", "http://me:a;b:c@node:5052", "https://node/path;key=1?ids=1,2"]
-        {
-            assert_eq!(split(one), [one]);
         }
         assert!(split(" ; ").is_empty() && only("a:1;b:2").is_err());
         assert_eq!(only("a:1;").as_deref(), Ok("http://a:1"));
     }
 
     #[test]
-    fn a_second_login_begins_an_address_and_a_list_in_a_query_does_not() {
-        for list in [
-            ["http://a:1", "u:p@b:2"],
-            ["u:p@a:1", "u:p@b:2"],
-            ["http://u:p@a:1", "key@b:2"],
-            ["http://a/key", "key@b:2"],
-            ["http://a/?to=http://c", "http://u:p@b"],
-            ["http://a", "b"],
-            ["http://a/?k=1", "http://b"],
+    fn a_password_may_hold_any_letter_once_it_is_encoded() {
+        for (typed, password) in [
+            ("a%2Fb+c=", "a/b+c="),
+            ("12%23%3F%5C", "12#?\\"),
+            ("a%3Bb%2Cc%20d", "a;b,c d"),
+            ("a@b:c", "a@b:c"),
+            ("5%", "5%"),
+            ("ä", "ä"),
         ] {
-            assert_eq!(split(&list.join(";")), list);
-            assert_eq!(split(&list.join(",")), list);
-        }
-        for one in [
-            "https://a/?to=http://b,http://c",
-            "http://me:1;b@a:1",
-            "http://me:p@ss;b@a:1",
-            "http://me:a/b;c@a:1",
-            "http://me:a,http://b@a",
-            "http://me:a;b:1;c@a:1",
-        ] {
-            assert_eq!(split(&format!("{one}, http://d")), [one, "http://d"]);
-        }
-    }
-
-    #[test]
-    fn a_password_may_hold_any_letter() {
-        for password in ["a/b+c=", "/a", "a?b", "12#b", "a\\b", "a@b", "a:b", "100%ab", "5%", "a b", "ä"] {
             for scheme in ["http://", ""] {
-                let mut url: Url =
-                    only(&format!("{scheme}me:{password}@node:80/key")).unwrap().parse().unwrap();
+                let mut url: Url = only(&format!("{scheme}me:{typed}@node:80/key")).unwrap().parse().unwrap();
                 let expected = format!("Basic {}", BASE64_STANDARD.encode(format!("me:{password}")));
                 assert_eq!(*take_login(&mut url).unwrap(), expected, "{password}");
                 assert_eq!((take_login(&mut url), url.as_str()), (None, "http://node/key"));
             }
         }
-        for same in ["http://node:1/a@b", "http://me:a%2Fb@node/?mail=a@b", "http://[::1]:1/a@b"] {
-            assert_eq!(with_scheme(same), same);
+    }
+
+    #[test]
+    fn a_password_that_is_not_encoded_is_refused_with_the_remedy_and_hidden_whole() {
+        for password in ["a/b", "/a", "a?b", "12#b", "a\\b", "p@ss/b", "a;b,c", "a b"] {
+            let text = format!("http://me:{password}@node");
+            assert!(only(&text).unwrap_err().contains("percent-encode"), "{password}");
+            assert_eq!(split_if_list(&text), [text.as_str()]);
         }
+        assert_eq!(only("https://node/a@b").as_deref(), Ok("https://node/a@b"));
     }
 }

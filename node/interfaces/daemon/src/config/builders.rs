@@ -40,7 +40,9 @@ impl TryFrom<Value> for BuilderSection {
         };
         let url = text("url")?.ok_or("url is required")?.trim().to_owned();
         if urls::split(&url).len() > 1 {
-            return Err("url has several addresses: give each builder an entry");
+            return Err(
+                "url has several addresses: give each builder an entry, or percent-encode , ; and spaces",
+            );
         }
         let parsed = Url::parse(&url)
             .ok()

@@ -1,6 +1,8 @@
 //! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
 //! start.
 
+use common::urls;
+
 use super::NodeConfig;
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
@@ -73,14 +75,10 @@ fn url_warning(url: &str) -> Option<&'static str> {
     // A password may hold a `$`, but hardly begins with one.
     if has_placeholder(place) || login.contains("${") || login.contains(":$") && has_placeholder(login) {
         Some(PLACEHOLDER)
-    } else if login.contains(':') && login.contains(['/', '?']) {
-        Some("has an @ after its host: in a password, write / as %2F and ? as %3F")
-    } else if place.contains(is_stray) || place.contains([' ', '\\']) {
-        Some("has a space, a quote, a backslash or an invisible character: type it again")
-    } else if place.contains(",http") {
-        Some("is taken as one address with a list in its query: put a space after a comma that ends it")
-    } else if place.split([',', ';']).skip(1).any(|next| next.contains(['.', '/']) && !next.contains('=')) {
-        Some("is taken as one address, but seems to be several: begin each with its scheme")
+    } else if urls::has_at_after_host(url) {
+        Some(urls::AT_AFTER_HOST)
+    } else if place.contains(is_stray) || place.contains('\\') {
+        Some("has a quote, a backslash or an invisible character: type it again")
     } else if url::Url::parse(url).is_ok_and(|url| url.scheme() == "http" && url.port() == Some(443)) {
         Some("is plain HTTP at the port of HTTPS: begin it with https://")
     } else {

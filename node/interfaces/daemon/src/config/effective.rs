@@ -10,6 +10,7 @@ use common::urls;
 use config::{Value, ValueKind};
 use network::{Host, TrustedPeer};
 use serde::Serialize;
+use strsim::levenshtein;
 use url::Url;
 
 use super::keys::{KEYS, Key, Kind, PREFIX};
@@ -222,6 +223,13 @@ fn read_scalar(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
         return Ok(path.display().to_string());
     }
     match key.kind {
+        // TOML reads `0xCAFE` as 51966, and `1.10` as 1.1.
+        Kind::Text
+            if key.path == "proposals.graffiti"
+                && matches!(value.kind, ValueKind::I64(_) | ValueKind::Float(_)) =>
+        {
+            Err(Fault::Unquoted)
+        }
         Kind::Text if key.path == "log.level" => Ok(spelling::log_level(&text).to_owned()),
         Kind::Text if key.path == "signer.web3signer_url" => Ok(urls::with_scheme(&text)),
         Kind::Text
@@ -311,44 +319,16 @@ fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
 
 /// The key that was probably meant.
 fn nearest_key(path: &str) -> Option<&'static str> {
-    let key = KEYS.iter().min_by_key(|key| edit_distance(path, key.path))?;
+    let key = KEYS.iter().min_by_key(|key| levenshtein(path, key.path))?;
     // A line that is added at the end of the file lands in its last section.
     let mut namesakes = KEYS.iter().filter(|key| key.path.rsplit('.').next() == path.rsplit('.').next());
     let misplaced = namesakes.next().filter(|_| namesakes.next().is_none()).map(|key| key.path);
-    go_node::key_named(path)
-        .or_else(|| (edit_distance(path, key.path) <= 3).then_some(key.path))
-        .or(misplaced)
-}
-
-/// The Levenshtein edit distance between two words.
-fn edit_distance(a: &str, b: &str) -> usize {
-    let mut row: Vec<usize> = (0..=b.chars().count()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = i;
-        let mut left = i.saturating_add(1);
-        let mut next = vec![left];
-        for (y, above) in b.chars().zip(row.iter().skip(1).copied().collect::<Vec<_>>()) {
-            let change = diagonal.saturating_add(usize::from(x != y));
-            left = change.min(left.saturating_add(1)).min(above.saturating_add(1));
-            next.push(left);
-            diagonal = above;
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or_default()
+    go_node::key_named(path).or_else(|| (levenshtein(path, key.path) <= 3).then_some(key.path)).or(misplaced)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn edits_are_counted() {
-        assert_eq!(edit_distance("api.prt", "api.port"), 1);
-        assert_eq!(edit_distance("kitten", "sitting"), 3);
-        assert_eq!(edit_distance("", "abc"), 3);
-        assert_eq!(edit_distance("abc", "abc"), 0);
-    }
 
     #[test]
     fn tokens_in_addresses_are_not_shown() {

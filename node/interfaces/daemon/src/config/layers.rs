@@ -198,15 +198,10 @@ impl ValueLayer {
                 "{shown} is a Go node configuration: convert it with `capstan import ssv {shown}`"
             )));
         }
-        let mut values = FileFormat::Toml
+        let values = FileFormat::Toml
             .parse(Some(&shown), &text)
             .map_err(|error| parse_errors::toml(&text, &redact::toml_error(&error.to_string())))
             .map_err(|why| usage(format!("configuration file {shown} cannot be read: {why}")))?;
-        if let (Some(typed), Some(ValueKind::Table(section))) =
-            (unquoted_graffiti(&text), values.get_mut("proposals").map(|section| &mut section.kind))
-        {
-            section.insert("graffiti".to_owned(), Value::new(Some(&shown), typed));
-        }
         Ok(Self(values.into_iter().collect()))
     }
 
@@ -263,13 +258,6 @@ impl Source for ValueLayer {
     }
 }
 
-/// Returns a graffiti such as `0xCAFE` or `1.10` as typed, if TOML parsed it as a number.
-fn unquoted_graffiti(file: &str) -> Option<&str> {
-    let table = toml::de::DeTable::parse(file).ok()?;
-    let value = table.get_ref().get("proposals")?.get_ref().get("graffiti")?;
-    file.get(value.span()).filter(|_| value.get_ref().is_integer() || value.get_ref().is_float())
-}
-
 /// Whether ` #` is part of the value. A path in use must not change: one with a comment is rejected only if
 /// it does not exist.
 fn may_hold_hash(key: &Key) -> bool {
@@ -286,11 +274,6 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
     if key.kind.is_list() {
         // Also accept the file's list syntax, with brackets.
         let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
-        // A password or query may contain a comma, so URLs are split later.
-        let has_quotes = inner.split(',').any(|item| unquoted(item) != item.trim());
-        if matches!(key.kind, Kind::Urls(_) | Kind::Builders) && !has_quotes {
-            return list(origin, std::iter::once(unquoted(inner)));
-        }
         if let (Kind::Urls(_), Ok(items)) = (key.kind, serde_json::from_str::<Vec<String>>(text)) {
             return list(origin, items.iter().map(String::as_str));
         }

@@ -38,6 +38,8 @@ impl Problem {
 pub(super) enum Fault {
     #[error("must be a single value")]
     NotSingle,
+    #[error("was read as a number: put it in quotes")]
+    Unquoted,
     #[error("must be a list of strings")]
     NotAList,
     #[error("is {}; expected {}", quoted(.text), .words.join(" or "))]
@@ -121,9 +123,14 @@ pub(super) fn url_hint(text: &str) -> &'static str {
         _ if place.matches(':').count() > 1 && !place.contains('[') => {
             "; an IPv6 address needs brackets, as in http://[::1]:5052"
         }
-        Err(ParseError::InvalidPort) => "; its port is not a number up to 65535",
+        Err(ParseError::InvalidPort) => {
+            "; its port is not a number up to 65535, or its password has one of , ; / ? # \\ or a space: percent-encode that"
+        }
         Err(ParseError::EmptyHost) => "; its host is missing",
-        Ok(_) | Err(ParseError::RelativeUrlWithoutBase) => "",
+        Ok(_) if text.contains("://") => "",
+        Ok(_) | Err(ParseError::RelativeUrlWithoutBase) => {
+            "; within one address, percent-encode , ; and spaces, and in its password also / ? # and \\"
+        }
         Err(_) => "; its host is neither a name nor an IP address",
     }
 }

@@ -1,8 +1,5 @@
 //! Accepts values in other programs' spellings.
 
-/// Units of time in milliseconds, `ms` before `m`.
-const UNITS: [(&str, u64); 5] = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
-
 /// Lower-cases a word; maps YAML's and Go's boolean aliases to `true` or `false`, and the Go node's `console`
 /// to `text`.
 pub(super) fn word(text: &str) -> String {
@@ -69,21 +66,10 @@ pub(super) fn is_stray(letter: char) -> bool {
     letter.is_control() || "\"“”‘\u{a0}\u{200b}\u{200e}\u{2060}\u{feff}".contains(letter)
 }
 
-/// Parses `300ms`, `0.5s` or `1m30s` into ms.
+/// Parses `300ms`, `0.5s` or `1m30s`, if it is a whole number of ms.
 pub(super) fn millis(text: &str) -> Option<u64> {
-    let (mut rest, mut sum) = (text.trim(), 0_u64);
-    loop {
-        let (amount, after) = rest.split_at(rest.find(|letter: char| letter.is_ascii_alphabetic())?);
-        let (name, unit) = UNITS.into_iter().find(|(name, _)| after.starts_with(name))?;
-        let (whole, fraction) = amount.trim().split_once('.').unwrap_or((amount.trim(), ""));
-        let scale = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-        let scaled = format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit)?;
-        sum = sum.checked_add(scaled.is_multiple_of(scale).then_some(scaled / scale)?)?;
-        rest = &after[name.len()..];
-        if rest.is_empty() {
-            return Some(sum);
-        }
-    }
+    let duration = humantime::parse_duration(text.trim()).ok()?;
+    u64::try_from(duration.as_millis()).ok().filter(|_| duration.subsec_nanos().is_multiple_of(1_000_000))
 }
 
 /// Strips quotes around the whole text: `docker run --env-file` keeps them as part of the value.

@@ -119,7 +119,7 @@ impl Text {
         }
         let mut addresses = Vec::new();
         let mut secrets = Vec::new();
-        for (position, address) in urls::split(&self.value).into_iter().enumerate() {
+        for (position, address) in urls::split_if_list(&self.value).into_iter().enumerate() {
             let numbered =
                 if position == 0 { placeholder.to_owned() } else { format!("{placeholder}-{position}") };
             match address_without_secrets(address, &numbered) {
@@ -207,9 +207,10 @@ mod tests {
             ("sources = ['https://a/hunter2/']", "sources = [\"https://a/PUT-BACK-1/\"]"),
             ("sources = ['old/hoodi.checkpoint']", "sources = ['old/hoodi.checkpoint']"),
             (
-                "urls = 'me:hun/ter2@a:1;b:2/hunter2'",
+                "urls = 'me:hunter2@a:1;b:2/hunter2'",
                 "urls = \"http://PUT-BACK-1@a:1/,http://b:2/PUT-BACK-1-1\"",
             ),
+            ("url = 'https://a/b,hunter2'", "url = \"https://a/PUT-BACK-1\""),
             ("url = 'https://a?hunter2#hunter2'", "url = \"https://a/?PUT-BACK-1#PUT-BACK-1\""),
             ("url = 'http://me:12/hunter2@a'", "url = \"https://PUT-BACK-1.invalid/PUT-BACK-1\""),
             ("url = \"https://a/\\u0068unter2\"", "url = \"https://a/PUT-BACK-1\""),

@@ -135,6 +135,5 @@ fn log_level(value: &str) -> Option<Value> {
 
 /// Needs a unit: a bare number is nanoseconds in Go, not ms.
 fn millis(value: &str) -> Option<Value> {
-    let millis = if value == "0" { 0 } else { spelling::millis(value)? };
-    millis.try_into().ok().map(Value::Integer)
+    spelling::millis(value)?.try_into().ok().map(Value::Integer)
 }

@@ -55,7 +55,6 @@ fn other_spellings_give_the_same_configuration() {
             assert_eq!(with(key, other), Ok(with(key, clean).unwrap()), "{key} = {other}");
         }
     }
-    assert_eq!(with("beacon.urls", "http://me:a;b@node").unwrap().beacon.urls, ["http://me:a;b@node"]);
     for urls in ["http://me:a${b@node", "http://node:5052,https://spare/${KEY}"] {
         with("beacon.urls", urls).unwrap();
     }
@@ -66,6 +65,7 @@ fn what_has_no_certain_meaning_is_refused() {
     for (key, text, told) in [
         ("proposals.delay_ms", "3s", "from 0 to 2000"),
         ("proposals.delay_ms", "0.5", "a number"),
+        ("proposals.delay_ms", "1.5ms", "a number"),
         ("safety.registry_max_age_s", "1500ms", "a number"),
         ("api.port", "16s", "a number"),
         ("safety.doppelganger", "maybe", "true or false"),
@@ -180,7 +180,7 @@ fn of_a_go_setting_that_is_given_twice_the_last_counts_with_a_warning() {
 fn values_are_read_as_other_tools_hand_them_out() {
     for (key, clean, other) in [
         ("beacon.urls", "http://a:1 http://u:p@b:2", "http://a:1;u:p@b:2"),
-        ("beacon.urls", "http://me:a%2Fb%23c,d@a:5052/?ids=1,2", "me:a/b#c,d@a:5052/?ids=1,2"),
+        ("beacon.urls", "http://me:a%2Fb%2Cc@a:5052/?ids=1%2C2", "me:a%2Fb%2Cc@a:5052/?ids=1%2C2"),
         ("proposals.builders", "https://a https://b", "https://a,https://b"),
         ("proposals.gas_limit", "36000000", "3.6e+07"),
         ("signer.web3signer_url", "http://localhost:9000", "localhost:9000"),
@@ -189,8 +189,6 @@ fn values_are_read_as_other_tools_hand_them_out() {
     ] {
         assert_eq!(with(key, other), Ok(with(key, clean).unwrap()), "{key} = {other}");
     }
-    let proxy = "https://a/?to=http://b,http://c";
-    assert_eq!(with("beacon.urls", proxy).unwrap().beacon.urls, [proxy]);
 }
 
 #[test]
@@ -208,6 +206,10 @@ fn a_refusal_names_the_cause() {
         ("beacon.urls", "http://fd00::1:5052", "brackets"),
         ("beacon.urls", "http://a:$PORT", "unexpanded variable"),
         ("beacon.urls", "http://a:505200", "its port"),
+        ("beacon.urls", "http://me:a;b@node", "percent-encode"),
+        ("beacon.urls", "http://me:a/b@node", "percent-encode"),
+        ("beacon.urls", "me:a/b@node:5052", "percent-encode"),
+        ("beacon.urls", "https://a/?ids=1,2", "percent-encode"),
         ("beacon.urls", "http://:5052", "host is missing"),
         ("execution.urls", "/data/geth.ipc", "IPC"),
         ("p2p.bootnodes", "/ip4/10.0.0.1/tcp/1", "p2p.trusted_peers"),
@@ -235,10 +237,9 @@ fn toml_changes_no_text_in_silence() {
     let dir = tempfile::tempdir().unwrap();
     let with = |line: &str| layers(dir.path(), &format!("{FILE}[proposals]\n{line}"));
     for typed in ["0xCAFE", "1.10"] {
-        assert_eq!(
-            load(&with(&format!("graffiti = {typed} # ours"))).unwrap().config.proposals.graffiti,
-            typed
-        );
+        assert!(problems(&with(&format!("graffiti = {typed} # ours"))).contains("in quotes"), "{typed}");
+        let quoted = load(&with(&format!("graffiti = '{typed}'"))).unwrap();
+        assert_eq!(quoted.config.proposals.graffiti, typed);
     }
     assert!(problems(&with("builders = [{ url = 'https://a', auth_data = 0x1234 }]")).contains("in quotes"));
     assert!(problems(&with("data_dir = 'x'")).contains("did you mean data_dir?"));
@@ -252,7 +253,7 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__BEACON__URLS", "https://b/<API-KEY>", "unexpanded"),
         ("CAPSTAN__BEACON__URLS", "https://me:12/secret@b", "%2F"),
         ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
-        ("CAPSTAN__BEACON__URLS", "https://a/secret,b.example/secret", "seems to be several"),
+        ("CAPSTAN__BEACON__URLS", "https://me:12#secret@b", "percent-encode"),
         ("CAPSTAN__BEACON__URLS", "b:443/secret", "begin it with https://"),
         ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
         ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
