@@ -17,8 +17,8 @@ const MAX_NAMES: usize = 10_000;
 /// Bad lines to report.
 const MAX_REPORTED: usize = 3;
 const SEPARATORS: [char; 4] = ['=', ':', ',', ';'];
-/// Quote pairs, including word processors' curly ones.
-const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’')];
+/// The words in the titles of a spreadsheet's columns.
+const TITLES: [&str; 5] = ["id", "operator", "operators", "name", "names"];
 
 /// All names of the file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -108,47 +108,29 @@ fn parse(text: &str) -> NamesFile {
     NamesFile { names, problem: (!faults.is_empty()).then(|| faults.join("; ")) }
 }
 
-/// Whether a line is a comment, or TOML, YAML, JSON or spreadsheet framing.
+/// Whether a line is a comment, or a spreadsheet's empty row or titles.
 fn is_non_entry(line: &str) -> bool {
-    let words: Vec<_> =
-        line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
-    let is_title = |word: &&str| {
-        ["id", "operator", "operators", "name", "names"].iter().any(|title| word.eq_ignore_ascii_case(title))
-    };
-    line.starts_with('#') || line.starts_with("//") || words.iter().all(is_title)
+    let is_title = |word: &str| TITLES.iter().any(|title| word.eq_ignore_ascii_case(title));
+    let mut words = line.split(|letter: char| !letter.is_alphanumeric());
+    line.starts_with('#') || words.all(|word| word.is_empty() || is_title(word))
 }
 
 fn parse_entry(line: &str) -> Option<(u64, String)> {
-    let (id, rest) = split_quoted(line).or_else(|| {
-        let end = line.find(|letter: char| letter.is_whitespace() || SEPARATORS.contains(&letter))?;
-        line.split_at_checked(end).map(|(id, rest)| (id.to_owned(), rest))
-    })?;
+    let end = line.find(|letter: char| letter.is_whitespace() || SEPARATORS.contains(&letter))?;
+    let (id, rest) = line.split_at_checked(end)?;
     let rest = rest.trim_start();
     let rest = rest.strip_prefix(SEPARATORS).unwrap_or(rest).trim_start();
-    let name = sanitize(&split_quoted(rest).map_or_else(|| uncommented(rest).to_owned(), |(name, _)| name));
-    (!name.is_empty()).then_some((id.trim().parse().ok()?, name))
+    let name = sanitize(&unquoted(rest).unwrap_or_else(|| uncommented(rest).to_owned()));
+    // Some spreadsheets quote every cell.
+    (!name.is_empty()).then_some((id.trim_matches('"').parse().ok()?, name))
 }
 
-/// Splits off the quoted field that `text` begins with. A quote within it is doubled, or follows a backslash.
-fn split_quoted(text: &str) -> Option<(String, &str)> {
-    let (mut rest, close) =
-        QUOTES.iter().find_map(|(open, close)| Some((text.strip_prefix(*open)?, *close)))?;
-    let mut field = String::new();
-    loop {
-        let (part, after) = rest.split_once(close)?;
-        let next = after.trim_start();
-        let is_end = next.is_empty()
-            || next.starts_with(SEPARATORS)
-            || next.starts_with('#')
-            || after.starts_with('\t')
-            || part.parse::<u64>().is_ok();
-        match part.strip_suffix('\\') {
-            None if is_end => return Some((field + part, after)),
-            escaped => field.push_str(escaped.unwrap_or(part)),
-        }
-        field.push(close);
-        rest = if part.ends_with('\\') { after } else { after.strip_prefix(close).unwrap_or(after) };
-    }
+/// The name, if it is in double quotes. A spreadsheet doubles the quotes within it.
+fn unquoted(text: &str) -> Option<String> {
+    let text = text.strip_prefix('"')?;
+    let mut ends = text.match_indices('"').map(|(at, _)| (&text[..at], &text[at + 1..]));
+    let (name, _) = ends.find(|(_, after)| uncommented(after).is_empty())?;
+    Some(name.replace("\"\"", "\""))
 }
 
 /// Strips a trailing comment. Many operators have names such as `Acme #2`, so a comment's `#` needs a space
@@ -192,12 +174,11 @@ mod tests {
             ("7 = Acme #2 # the second", "Acme #2"),
             ("7, Alice, alice@example.org", "Alice, alice@example.org"),
             ("7 = \"A # B\" # why", "A # B"),
-            ("7 = 'Alice's'", "Alice's"),
-            ("7 = “Köln”", "Köln"),
+            ("7 = \"Acme #2\"    # their \"second\" node", "Acme #2"),
+            ("7 = 'Alice's'", "'Alice's'"),
             ("7 \"Big\" Bob", "\"Big\" Bob"),
             ("\"7\" Alice", "Alice"),
-            (r#""7","The ""A"", Inc.","other""#, "The \"A\", Inc."),
-            (r#"  "7": "The \"A\"","#, "The \"A\""),
+            (r#""7","The ""A"", Inc.","#, "The \"A\", Inc."),
             ("7 <b>A</b>", "<b>A</b>"),
         ] {
             let file = parse(line);
@@ -207,8 +188,7 @@ mod tests {
 
     #[test]
     fn comments_titles_and_every_end_of_a_line_are_no_faults() {
-        let file =
-            parse("# ours\r\nID,Name\r\n\r\n[operators]\n{\n1 A\r2 B\n\u{feff}3 C\n1 A\n// 4 D\n,,\n}");
+        let file = parse("# ours\r\nID,Name\r\n\r\n1 A\r2 B\n\u{feff}3 C\n1 A\n,,\n");
         assert_eq!((names(&file), file.problem()), (vec![(1, "A"), (2, "B"), (3, "C")], None));
     }
 
