@@ -20,7 +20,7 @@ use crate::errors::usage;
 
 /// Maximum file size; the full history of some ten thousand keys fits.
 const MAX_DOCUMENT: u64 = 1 << 30;
-/// Files up to this size are read whole, so that a parse error can be explained from the text.
+/// Files up to this size are read whole, so that they can also be tried as a key manager's response.
 const READ_WHOLE: u64 = 16 << 20;
 const NOT_DELETED: &str = "the validator client failed to delete a key, so it may still sign and its slashing protection data may be missing: delete all keys \
  again, and import that response";
@@ -37,11 +37,10 @@ pub fn read(path: &Path) -> anyhow::Result<Interchange> {
     let mut start = Vec::new();
     stream.by_ref().take(READ_WHOLE).read_to_end(&mut start).map_err(unreadable)?;
     let document = if (start.len() as u64) < READ_WHOLE {
-        parse(&text::decode(start.into()).map_err(|why| usage(format!("cannot read {shown}: {why}")))?)
+        parse(&text::decode(&start).map_err(|why| usage(format!("cannot read {shown}: {why}")))?)
     } else {
-        // Nothing is known of the text but that it should be an object.
         let all = BufReader::new(Cursor::new(start).chain(stream));
-        serde_json::from_reader(all).map_err(|error| parse_errors::json("{", &error))
+        serde_json::from_reader(all).map_err(|error| parse_errors::json(&error))
     };
     let Document { metadata, data } =
         document.map_err(|why| usage(format!("{shown} is not an EIP-3076 interchange file: {why}")))?;
@@ -69,9 +68,9 @@ fn parse(text: &str) -> Result<Document, String> {
             Err(NOT_DELETED.to_owned())
         }
         Ok(Deleted { slashing_protection: text, .. }) => {
-            serde_json::from_str(&text).map_err(|error| parse_errors::json(&text, &error))
+            serde_json::from_str(&text).map_err(|error| parse_errors::json(&error))
         }
-        Err(_) => Err(parse_errors::json(text, &error)),
+        Err(_) => Err(parse_errors::json(&error)),
     })
 }
 

@@ -87,7 +87,7 @@ pub fn read(path: &Path) -> anyhow::Result<Vec<Entry>> {
     let text = text::read(path, MAX_FILE).with_context(|| format!("cannot read {}", path.display()))?;
     serde_json::from_str(&text).map_err(|error| {
         let form = "a list of {\"id\": 1, \"public_key\": \"LS0t..\", \"ip\": \"https://host:3030\"}";
-        let why = parse_errors::json_list(&text, &error);
+        let why = parse_errors::json(&error);
         usage(format!("{} is not a valid operators file ({form}): {why}", path.display()))
     })
 }

@@ -1,14 +1,12 @@
-//! Reads text files in UTF-8, with or without a BOM, or in UTF-16. Other encodings are rejected, never
-//! altered.
+//! Reads text files in UTF-8, or in UTF-16 with a BOM. Other encodings are rejected, never altered.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use zeroize::{Zeroize, Zeroizing};
+use encoding_rs::{DecoderResult, Encoding, UTF_8};
+use zeroize::Zeroizing;
 
-/// The BOM that some editors put before UTF-8 text.
-const UTF8_BOM: [u8; 3] = [0xef, 0xbb, 0xbf];
 /// Enough for a system's CA bundle.
 pub const MAX_PEM: u64 = 16 << 20;
 /// So many bytes tell binary data from text, before the rest is read.
@@ -17,18 +15,16 @@ const START: usize = 4096;
 /// Why a file cannot be read as text. The user must fix it or name another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotText {
-    /// A single-byte encoding, or binary data.
-    #[error("not UTF-8 text (first invalid byte at {0}): save the file as UTF-8")]
-    Utf8(usize),
-    /// Broken UTF-16, or binary data.
-    #[error("invalid UTF-16 text: save the file as UTF-8")]
-    Utf16,
-    /// Zeros, as from a device or an empty disk image.
-    #[error("expected text, found binary data: check the path")]
+    /// A single-byte encoding, an archive, or other binary data.
+    #[error(
+        "not {0} text (first invalid byte at {1}): save the file as UTF-8, or unpack it if it is an archive"
+    )]
+    Invalid(&'static str, usize),
+    /// Zeros, as from a device or an empty disk image, or in UTF-16 without a BOM.
+    #[error(
+        "found binary data, or UTF-16 without a byte order mark: check the path, or save the file as UTF-8"
+    )]
     Binary,
-    /// An archive, or a compressed file.
-    #[error("file is compressed with {0}: unpack it first")]
-    Packed(&'static str),
     /// Directory.
     #[error("expected a file, found a directory")]
     Folder,
@@ -52,66 +48,34 @@ pub fn unopened(error: io::Error) -> io::Error {
     }
 }
 
-/// Decodes bytes as text, dropping any BOM. The input is wiped unless the result reuses its buffer.
+/// Decodes bytes as text, dropping any BOM.
 ///
 /// # Errors
 /// [`NotText`]
-pub fn decode(mut bytes: Zeroizing<Vec<u8>>) -> Result<Zeroizing<String>, NotText> {
-    if let Some(packer) = packer(&bytes) {
-        return Err(NotText::Packed(packer));
-    }
-    if let Some(word) = utf16_order(&bytes) {
-        return decode_utf16_text(&bytes, word);
-    }
-    if bytes.starts_with(&UTF8_BOM) {
-        bytes.drain(..UTF8_BOM.len());
-    }
-    String::from_utf8(std::mem::take(&mut *bytes)).map(Zeroizing::new).map_err(|error| {
-        let position = error.utf8_error().valid_up_to();
-        error.into_bytes().zeroize();
-        NotText::Utf8(position)
-    })
+pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, NotText> {
+    decode_start(bytes, true)
 }
 
-/// Detects an archive format from a file's first bytes.
-#[must_use]
-pub fn packer(start: &[u8]) -> Option<&'static str> {
-    match start {
-        [0x1f, 0x8b, ..] => Some("gzip"),
-        [b'P', b'K', 3, 4, ..] => Some("zip"),
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => Some("zstd"),
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => Some("xz"),
-        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', b'S', b'Y', ..] => Some("bzip2"),
-        [b'7', b'z', 0xbc, 0xaf, ..] => Some("7-Zip"),
-        // Tar's magic bytes: POSIX, then GNU.
-        _ => matches!(start.get(257..265)?, b"ustar\x0000" | b"ustar  \0").then_some("tar"),
+/// Decodes the start of a file. Unless it `is_whole`, it may end within a character.
+fn decode_start(bytes: &[u8], is_whole: bool) -> Result<Zeroizing<String>, NotText> {
+    let encoding = Encoding::for_bom(bytes).map_or(UTF_8, |(encoding, _)| encoding);
+    let mut decoder = encoding.new_decoder_with_bom_removal();
+    // The decoder writes into this buffer alone, so no copy of a secret is left.
+    let room = decoder.max_utf8_buffer_length_without_replacement(bytes.len()).unwrap_or_default();
+    let mut text = Zeroizing::new(String::with_capacity(room));
+    let (result, read) = decoder.decode_to_string_without_replacement(bytes, &mut text, is_whole);
+    // UTF-16 without a BOM can be valid UTF-8. Later zeros are allowed: `/proc/PID/cmdline` has them.
+    if text.chars().take(2).any(|letter| letter == '\0') {
+        return Err(NotText::Binary);
     }
-}
-
-/// Detects UTF-16 and its byte order. PowerShell and Notepad write a BOM; without one, a zero byte at the
-/// start reveals it.
-fn utf16_order(start: &[u8]) -> Option<fn([u8; 2]) -> u16> {
-    match start {
-        [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
-        [first, 0, ..] if *first != 0 => Some(u16::from_le_bytes),
-        [0, second, ..] if *second != 0 => Some(u16::from_be_bytes),
-        _ => None,
-    }
-}
-
-fn decode_utf16_text(bytes: &[u8], word: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, NotText> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    // A code unit needs at most three bytes, so the buffer never reallocates and leaves no copy.
-    let mut text = Zeroizing::new(String::with_capacity(pairs.len().saturating_mul(3)));
-    for letter in char::decode_utf16(pairs.iter().map(|pair| word(*pair))) {
-        match letter {
-            Ok('\u{feff}') if text.is_empty() => {}
-            Ok('\0') | Err(_) => return Err(NotText::Utf16),
-            Ok(letter) => text.push(letter),
+    match result {
+        DecoderResult::InputEmpty => Ok(text),
+        DecoderResult::Malformed(bad, after) => {
+            let position = read.saturating_sub(usize::from(bad) + usize::from(after));
+            Err(NotText::Invalid(encoding.name(), position))
         }
+        DecoderResult::OutputFull => Err(NotText::Long(room as u64)),
     }
-    if rest.is_empty() { Ok(text) } else { Err(NotText::Utf16) }
 }
 
 /// Reads a text file of at most `limit` bytes.
@@ -126,21 +90,15 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Zeroizing<String>> {
     let mut bytes = Zeroizing::new(Vec::with_capacity(room));
     bytes.extend_from_slice(&start);
     read_rest(file, &mut bytes, limit)?;
-    decode(bytes).map_err(invalid_data)
+    decode(&bytes).map_err(invalid_data)
 }
 
 /// Reads the first bytes, and refuses what cannot be the start of a text.
 fn read_start(file: &File) -> io::Result<Zeroizing<Vec<u8>>> {
     let mut start = Zeroizing::new(Vec::with_capacity(START));
     file.take(START as u64).read_to_end(&mut start)?;
-    let invalid = str::from_utf8(&start).err().filter(|error| error.error_len().is_some());
-    let fault = match (packer(&start), utf16_order(&start)) {
-        (Some(packer), _) => Some(NotText::Packed(packer)),
-        (None, Some(_)) => None,
-        (None, None) if start.starts_with(&[0, 0]) => Some(NotText::Binary),
-        (None, None) => invalid.map(|error| NotText::Utf8(error.valid_up_to())),
-    };
-    fault.map_or(Ok(start), |fault| Err(invalid_data(fault)))
+    decode_start(&start, false).map_err(invalid_data)?;
+    Ok(start)
 }
 
 /// Reads to the end. A pipe has no length, so the buffer grows, but never beyond the limit.
@@ -166,11 +124,12 @@ fn read_rest(mut file: impl Read, bytes: &mut Vec<u8>, limit: u64) -> io::Result
 pub fn stream(path: &Path, limit: u64) -> io::Result<Box<dyn Read>> {
     let (file, _) = open(path, limit)?;
     let mut start = read_start(&file)?;
-    if utf16_order(&start).is_some() {
+    let (encoding, bom_length) = Encoding::for_bom(&start).unwrap_or((UTF_8, 0));
+    if encoding != UTF_8 {
         read_rest(file, &mut start, limit)?;
-        return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *decode(start).map_err(invalid_data)?))));
+        return Ok(Box::new(io::Cursor::new(std::mem::take(&mut *decode(&start).map_err(invalid_data)?))));
     }
-    let start = start.strip_prefix(&UTF8_BOM).unwrap_or(&start).to_vec();
+    let start = start.split_off(bom_length);
     Ok(Box::new(io::Cursor::new(start).chain(file).take(limit)))
 }
 
@@ -193,7 +152,8 @@ fn invalid_data(error: NotText) -> io::Error {
 }
 
 /// Reads certificates or a key in PEM. Tolerates indented lines, as when copied from YAML or a web page, and
-/// concatenated files that each had a BOM or lacked the final newline.
+/// concatenated files that each had a BOM or lacked the final newline. `rustls` would skip such
+/// certificates in silence.
 ///
 /// # Errors
 /// As [`read`].
@@ -215,7 +175,7 @@ mod tests {
     use super::*;
 
     fn decoded(bytes: &[u8]) -> Result<String, NotText> {
-        decode(Zeroizing::new(bytes.to_vec())).map(|text| text.to_string())
+        decode(bytes).map(|text| text.to_string())
     }
 
     #[test]
@@ -226,11 +186,9 @@ mod tests {
         let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
         for bytes in [
             text.as_bytes().to_vec(),
-            [&UTF8_BOM, text.as_bytes()].concat(),
+            [&[0xef, 0xbb, 0xbf], text.as_bytes()].concat(),
             [&[0xff, 0xfe], little.as_slice()].concat(),
             [&[0xfe, 0xff], big.as_slice()].concat(),
-            little,
-            big,
         ] {
             assert_eq!(decoded(&bytes).as_deref(), Ok(text), "{bytes:x?}");
             let file = tempfile::NamedTempFile::new().unwrap();
@@ -242,25 +200,17 @@ mod tests {
 
     #[test]
     fn other_encodings_are_refused_and_nothing_is_altered() {
-        assert_eq!(decoded(b"K\xf6ln"), Err(NotText::Utf8(1)));
-        assert_eq!(decoded(b"\xff\xfea"), Err(NotText::Utf16), "half a letter");
-        assert_eq!(decoded(b"\xff\xfe\0\xd8a\0"), Err(NotText::Utf16), "half a pair");
-        assert_eq!(decoded(b"\xff\xfe\0\0a\0\0\0"), Err(NotText::Utf16), "UTF-32");
-    }
-
-    #[test]
-    fn a_packed_file_is_told_by_its_packer() {
-        let tar = |magic: &[u8]| [&[b'a'; 257][..], magic].concat();
-        for (bytes, packer) in [
-            (b"\x1f\x8b\x08\0".to_vec(), "gzip"),
-            (b"PK\x03\x04\x14\0".to_vec(), "zip"),
-            (b"BZh91AY&SY".to_vec(), "bzip2"),
-            (tar(b"ustar  \0"), "tar"),
-            (tar(b"ustar\x0000"), "tar"),
-        ] {
-            assert_eq!(decoded(&bytes), Err(NotText::Packed(packer)));
+        assert_eq!(decoded(b"K\xf6ln"), Err(NotText::Invalid("UTF-8", 1)));
+        assert_eq!(decoded(b"\x1f\x8b\x08\0"), Err(NotText::Invalid("UTF-8", 1)), "gzip");
+        // Half a letter, and half a pair.
+        for broken in [b"\xff\xfea".as_slice(), b"\xff\xfe\0\xd8a\0"] {
+            assert!(matches!(decoded(broken), Err(NotText::Invalid("UTF-16LE", _))), "{broken:x?}");
         }
-        assert!(decoded(b"BZh9 and PK may begin a password").is_ok());
+        // UTF-16 without a BOM, and UTF-32.
+        for wide in [b"a\0b\0".as_slice(), b"\0a\0b", b"K\0\xf6\0", b"\xff\xfe\0\0a\0\0\0"] {
+            assert_eq!(decoded(wide), Err(NotText::Binary), "{wide:x?}");
+        }
+        assert_eq!(decoded(b"anchor\0node\0").as_deref(), Ok("anchor\0node\0"));
     }
 
     /// No machine has the memory to read this one first.

@@ -249,7 +249,7 @@ fn explain(text: &str, error: &serde_json::Error) -> String {
         return "it has only payloads, as the SSV SDK's generateKeyShares returns them, without the owner, nonce and operator keys to check them \
                 against: register them with the SDK, or make a whole file with `capstan validator split`".to_owned();
     }
-    parse_errors::json(text, error)
+    parse_errors::json(error)
 }
 
 fn checksummed<S: Serializer>(address: &Address, serializer: S) -> Result<S::Ok, S::Error> {

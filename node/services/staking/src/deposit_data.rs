@@ -87,7 +87,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
         if text.trim_start_matches(['[', '"', ' ', '\t', '\r', '\n']).starts_with(DEPOSIT_SELECTOR) {
             return "the file contains calldata, which lacks the amount: run ethdo without --raw".to_owned();
         }
-        parse_errors::json_list(text, &error)
+        parse_errors::json(&error)
     })?;
     let entry = |(number, written): (u64, &Written)| {
         written.entry().map_err(|why| format!("in deposit {number}, {why}; regenerate the file"))

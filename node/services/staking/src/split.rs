@@ -147,11 +147,9 @@ impl ValidatorKey {
                 let text = read_secret(&path)?.text;
                 match ValidatorKeystore::from_json(&text) {
                     Err(KeystoreError::Json(error)) => {
-                        return Err(Unusable(format!(
-                            "not a keystore: {}",
-                            parse_errors::json(&text, &error)
-                        ))
-                        .into());
+                        return Err(
+                            Unusable(format!("not a keystore: {}", parse_errors::json(&error))).into()
+                        );
                     }
                     keystore => keystore?.decrypt(&password)?,
                 }

@@ -173,7 +173,7 @@ impl SendArgs {
 fn open_keystore(file: &Path, password_file: Option<&Path>, out: Output) -> anyhow::Result<Signer> {
     let text = read_secret(file)?.text;
     let password = password::existing(password_file, "the signer keystore", "--signer-password-file", out)?;
-    let key = decrypt_account_key(&text, &password).map_err(|error| unreadable(&text, error))?;
+    let key = decrypt_account_key(&text, &password).map_err(unreadable)?;
     Ok(Signer::from_key(&key)?)
 }
 

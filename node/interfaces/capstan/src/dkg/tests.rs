@@ -417,8 +417,8 @@ async fn a_spoilt_file_is_refused_with_its_cause() {
     let (operators, proofs) = (world.path("operators.json"), world.path("proofs.json"));
     let resign = format!("resign --operators 1,2,3,4 --first-nonce 0 --proofs {}", proofs.display());
     for (text, cause) in [
-        ("```json\n[]\n```", "code fences"),
-        ("// ours\n[]", "does not start with ["),
+        ("```json\n[]\n```", "not valid JSON"),
+        ("// ours\n[]", "at line 1 column 1"),
         ("[{", "is truncated"),
         ("[{}]", "missing field"),
     ] {

@@ -144,7 +144,7 @@ fn a_backup_that_was_unpacked_and_packed_again_is_restored() {
     place.write(&format!("{long}/history.json"), "{}", 0o600);
     tar(&format!("-cf changed.tar {long}"));
     for (file, told) in [
-        ("packed.tgz", "gzip"),
+        ("packed.tgz", "decompress it"),
         (&long, "tar -cf"),
         ("more.tar", "registry/more"),
         ("changed.tar", "history.json"),

@@ -78,18 +78,21 @@ pub fn parse(path: &Path) -> anyhow::Result<OperatorKeyFile> {
         return Err(usage(format!("the value given for the operator key file {}", super::NO_FILE)));
     }
     let text = read_secret(path)?.text;
-    let file = OperatorKeyFile::parse(&text).map_err(|error| unreadable(&text, error));
+    let file = OperatorKeyFile::parse(&text).map_err(unreadable);
     file.with_context(|| format!("{} is not an operator key file, or is damaged", path.display()))
 }
 
 /// Converts a keystore or operator key error, adding advice if the file is in the wrong format.
 #[must_use]
-pub fn unreadable(text: &str, error: KeystoreError) -> anyhow::Error {
+pub fn unreadable(error: KeystoreError) -> anyhow::Error {
     if let KeystoreError::Json(error) = &error {
-        return usage(format!("not a keystore: {}", parse_errors::json(text, error)));
+        return usage(format!("not a keystore: {}", parse_errors::json(error)));
     }
     if matches!(error, KeystoreError::OperatorKey(RsaError::Pem | RsaError::Base64)) {
-        return usage(parse_errors::key(text));
+        return usage(format!(
+            "it contains no complete key in JSON, PEM (with BEGIN and END lines) or base64; {}",
+            parse_errors::ADVICE
+        ));
     }
     error.into()
 }

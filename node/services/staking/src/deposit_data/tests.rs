@@ -142,8 +142,8 @@ fn a_file_that_is_none_is_refused_with_cause_and_remedy() {
     std::fs::write(&files[0], list(json!({}))).unwrap();
     assert!(matches!(read(&files), Err(Error::File(FileError::Io { .. }))));
     for (text, cause, remedy) in [
-        (format!("```json\n[{good}]\n```"), "code fences", "remove the lines"),
-        (format!("// secret\n[{good}]"), "does not start with [", "give another file"),
+        (format!("```json\n[{good}]\n```"), "not valid JSON", "copy the file again"),
+        (format!("// secret\n[{good}]"), "at line 1 column 1", "give another file"),
         (format!("[{good}"), "is truncated", "copy the file again"),
         (
             r#"[{"voting_keystore_password": "secret"}]"#.to_owned(),

@@ -137,7 +137,7 @@ impl Archive {
         archive.verify().map_err(|error| {
             // The tar library's errors quote the archive's bytes.
             let why = if error.is::<io::Error>() {
-                "truncated, or not an uncompressed tar file: copy it again".to_owned()
+                "truncated, compressed or not a tar file: decompress it, or copy it again".to_owned()
             } else {
                 error.to_string()
             };
@@ -152,13 +152,6 @@ impl Archive {
             !self.file.metadata()?.is_dir(),
             "expected a tar file, found a directory: repack an extracted backup with {PACK}"
         );
-        let mut start = Vec::new();
-        (&self.file).take(16).read_to_end(&mut start)?;
-        if let Some(packer) = common::text::packer(&start) {
-            bail!(
-                "compressed with {packer}: decompress it, and if the result is not a tar file, repack the contents with {PACK}"
-            );
-        }
         let mut found = BTreeMap::new();
         self.for_each_member(|name, mut content| {
             ensure!(found.len() < MAX_MEMBERS, "too many files");

@@ -119,7 +119,7 @@ fn refuse_other_operator(archive: &Archive, path: &Path) -> Result<()> {
         return Ok(());
     }
     let saved = match archive.read(OPERATOR_KEY)? {
-        Some(file) => OperatorKeyFile::parse(&text::decode(file)?)?.public_key(),
+        Some(file) => OperatorKeyFile::parse(&text::decode(&file)?)?.public_key(),
         None => match read_left_out(archive)?.operator_public_key {
             Some(key) => key.parse().ok(),
             None => return Ok(()),

@@ -107,7 +107,7 @@ impl fmt::Display for ToSign {
 fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
     let text = text::read(path, MAX_PROOFS).with_context(|| format!("cannot read {}", path.display()))?;
     let all = SignedProof::of_validators(text.as_bytes()).map_err(|error| {
-        let why = parse_errors::json_list(&text, &error);
+        let why = parse_errors::json(&error);
         usage(format!("{} is not a valid ceremony proofs.json: {why}", path.display()))
     })?;
     match all.len() {
