@@ -32,7 +32,6 @@ pub struct Clusters {
     pub clusters: Vec<Cluster>,
     /// The 100 owners that cost this node the most, the costliest first. The parameter `operators` does not
     /// narrow them.
-    #[serde(default)]
     pub owners: Vec<Owner>,
 }
 
@@ -81,12 +80,10 @@ pub struct Cluster {
     /// The runway at `effective_balance` alone, as the contract sees it until the next oracle report.
     pub contract_runway_days: Option<u64>,
     /// Fee increases that the cluster's operators have declared.
-    #[serde(default)]
     pub declared_fees: Vec<DeclaredFee>,
     /// `runway_days` if the declared fees applied from now on; null if there are none.
     pub runway_days_at_declared_fees: Option<u64>,
     /// The fee recipient, 0x-hex.
-    #[serde(default)]
     pub fee_recipient: String,
     /// The block at which the funds were read.
     pub block: Option<u64>,

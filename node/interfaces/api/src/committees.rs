@@ -33,28 +33,20 @@ pub struct Committee {
     pub committee_id: String,
     /// `working`, `needs_everyone`, `no_quorum`, `never_decides`, `not_heard` (this node may be the deaf
     /// one), `unknown` (too few duties so far) or `idle` (no active validator).
-    #[serde(default)]
     pub state: String,
     /// The state in a few words.
-    #[serde(default)]
     pub summary: String,
     /// Operators that take part beyond the quorum, below 0 without one; null if that is not known.
-    #[serde(default)]
     pub spare: Option<i64>,
     /// The operators that have sent nothing about the last two attestations, and nothing for 8 slots.
-    #[serde(default)]
     pub silent: Vec<u64>,
     /// The slot since which this node has done no duty in the committee; null unless it fails.
-    #[serde(default)]
     pub since_slot: Option<u64>,
     /// Whether `committees.acknowledged` names the committee.
-    #[serde(default)]
     pub acknowledged: bool,
     /// The owners of the committee's validators, 0x-hex; the one with the most is the first.
-    #[serde(default)]
     pub owners: Vec<String>,
     /// The committee's validators on the contract.
-    #[serde(default)]
     pub registered_validators: u32,
     /// The committee's validators that had duties.
     pub validators: usize,

@@ -25,10 +25,8 @@ pub struct Peer {
     /// The peer's agent string.
     pub agent: Option<String>,
     /// The node version from the peer's handshake.
-    #[serde(default)]
     pub node_version: Option<String>,
     /// `inbound` if the peer dialled this node, else `outbound`.
-    #[serde(default)]
     pub direction: Option<String>,
     /// `connecting`, `connected`, or `disconnected: ` and the reason.
     pub state: String,
@@ -36,16 +34,12 @@ pub struct Peer {
     pub score: Option<f64>,
     /// Messages first delivered by this peer that broke a validation rule for which the forwarder is
     /// penalised.
-    #[serde(default)]
     pub rejected: u64,
     /// The rule that the last rejected message broke, as named in `refused` of `/v1/status`.
-    #[serde(default)]
     pub last_rejection: Option<String>,
     /// The peer's subnets.
-    #[serde(default)]
     pub subnets: Vec<u8>,
     /// The subnets in which the peer is in this node's mesh.
-    #[serde(default)]
     pub mesh: Vec<u8>,
 }
 

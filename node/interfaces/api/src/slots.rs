@@ -41,7 +41,6 @@ pub struct SlotSummary {
     /// Duties with nothing to do: the validator was not selected to aggregate.
     pub not_selected: u64,
     /// Block proposals among all these.
-    #[serde(default)]
     pub proposals: u64,
     /// Those of `proposals` that are not in the chain, because they failed or were orphaned.
     #[serde(default)]

@@ -22,16 +22,12 @@ pub struct Rewards {
     /// The blocks that were proposed or missed, by slot.
     pub blocks: Vec<BlockRewards>,
     /// The days in this response, oldest first; empty without `by_day`.
-    #[serde(default)]
     pub days: Vec<DayRewards>,
     /// When the first epoch of this response began, in Unix seconds.
-    #[serde(default)]
     pub time: Option<u64>,
     /// When the last epoch of this response ended, in Unix seconds.
-    #[serde(default)]
     pub end_time: Option<u64>,
     /// If this response is partial: the `to_epoch` with which to request the rest.
-    #[serde(default)]
     pub rest_to_epoch: Option<u64>,
 }
 
@@ -101,17 +97,13 @@ pub struct Sums {
     /// The amounts; null if none is known. A part counts as 0 where `parts` says that it is unknown.
     pub gwei: Option<Amounts>,
     /// Validators wholly included in `gwei`, and checked against their balances.
-    #[serde(default)]
     pub checked: u64,
     /// Validators wholly included in `gwei`, but not checked against their balances.
-    #[serde(default)]
     pub unchecked: u64,
     /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in
     /// `gwei`, and incomplete if `parts.payments` has unknown ones.
-    #[serde(default)]
     pub received_wei: Option<Wei>,
     /// How complete each part is.
-    #[serde(default)]
     pub parts: Parts,
 }
 
@@ -188,13 +180,10 @@ pub struct EpochRewards {
     pub unknown_because: Option<String>,
     /// Whether the node has yet to ask for the epoch: it has read neither this one nor a later one, and no
     /// attempt has failed.
-    #[serde(default)]
     pub is_pending: bool,
     /// Why parts of `sums` are unknown.
-    #[serde(default)]
     pub unknown_parts: Vec<UnknownPart>,
     /// If this row stands for more than 256 consecutive epochs without a record: the last of them.
-    #[serde(default)]
     pub last_epoch: Option<u64>,
 }
 

@@ -1,7 +1,7 @@
 //! The client of a node's HTTP API, and the response types that it shares with the server.
 //!
-//! The node may be untrusted or of another version: responses are bounded, and a field added later needs a
-//! default.
+//! The node may be untrusted or of another version: responses are bounded, and a field that the last release
+//! does not send has a default.
 
 mod audit;
 pub mod checkpoints;

@@ -11,37 +11,28 @@ pub struct Validator {
     /// The validator index; null until the beacon chain has assigned one.
     pub index: Option<u64>,
     /// Whether the beacon chain knows the key; null if this node has not checked yet.
-    #[serde(default)]
     pub on_beacon_chain: Option<bool>,
     /// The id of the validator's committee, 0x-hex.
     pub committee_id: String,
     /// The `state` of that committee, as in `/v1/committees`; null after removal.
-    #[serde(default)]
     pub committee_state: Option<String>,
     /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
     pub state: String,
     /// The reason for the state, as text.
     pub because: String,
     /// The account that registered the validator, 0x-hex; null after removal.
-    #[serde(default)]
     pub owner: Option<String>,
     /// The validator's operators; none after removal.
-    #[serde(default)]
     pub operators: Vec<u64>,
     /// Whether the validator's cluster is liquidated.
-    #[serde(default)]
     pub liquidated: bool,
     /// Whether the validator is slashed; false again once its stake is withdrawable.
-    #[serde(default)]
     pub slashed: bool,
     /// The block in which the owner requested an exit, until the beacon chain has that exit.
-    #[serde(default)]
     pub exit_requested_at_block: Option<u64>,
     /// The effective balance on the beacon chain, in ETH; null until fetched.
-    #[serde(default)]
     pub effective_balance: Option<u64>,
     /// The withdrawal credentials, 0x-hex. The first byte is the type: 0x02 is compounding.
-    #[serde(default)]
     pub withdrawal_credentials: Option<String>,
 }
 

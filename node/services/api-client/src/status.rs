@@ -38,18 +38,14 @@ pub struct Status {
     /// Why the node is not ready, as text; empty if it is ready.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
-    #[serde(default)]
     pub not_ready_codes: Vec<String>,
     /// Every obstacle and note with its code and remedy. The first is the one to act on: a root cause stands
     /// before its consequences.
-    #[serde(default)]
     pub causes: Vec<Cause>,
     /// Notices that do not affect readiness: single validators, other operators' failures, a fallback beacon
     /// node.
-    #[serde(default)]
     pub notes: Vec<String>,
     /// Whether the node is an observer: it has no operator, and its validators are the ones it follows.
-    #[serde(default)]
     pub is_observer: bool,
     /// This operator.
     pub operator: OperatorStatus,
@@ -68,42 +64,31 @@ pub struct Status {
     /// Duty totals since the node started.
     pub duties: Balance,
     /// Results of recent attestation and sync committee duties.
-    #[serde(default)]
     pub results: Results,
     /// What the chain did with the duties of the last epochs, for each role that had any. A duty is judged an
     /// epoch after its slot, and a block after two more blocks.
     #[serde(default)]
     pub inclusion: Vec<Inclusion>,
     /// Proposals that failed at this node since it started.
-    #[serde(default)]
     pub failed_proposals: u64,
     /// The estimate of the operator's score; null until an epoch of duties is over, and on an observer.
-    #[serde(default)]
     pub score: Option<Score>,
     /// The builder settings in force that differ for single owners.
-    #[serde(default)]
     pub owner_rules: Vec<OwnerRules>,
     /// Whether the process gets enough CPU time.
-    #[serde(default)]
     pub lag: Lag,
     /// Why writes to the slashing protection database fail, which stops attestations and proposals; null if
     /// writes succeed.
-    #[serde(default)]
     pub history_failure: Option<String>,
     /// Why writes to the journal fail, which delays duty records and events; null if writes succeed.
-    #[serde(default)]
     pub journal_failure: Option<String>,
     /// Free space where the node writes.
-    #[serde(default)]
     pub disks: Vec<Disk>,
     /// Gossip messages refused since the node started, by validation rule.
-    #[serde(default)]
     pub refused: BTreeMap<String, u64>,
     /// Items dropped at a queue or cache limit since the node started, by component (room) and reason.
-    #[serde(default)]
     pub dropped: BTreeMap<String, u64>,
     /// Safety checks in addition to slashing protection.
-    #[serde(default)]
     pub safety: Safety,
     /// This machine in its standby group; absent if it runs alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -112,24 +97,18 @@ pub struct Status {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signer: Option<Signer>,
     /// Beacon chain forks that this node cannot currently follow.
-    #[serde(default)]
     pub forks: Vec<Fork>,
     /// The current slot.
     pub slot: u64,
     /// Slots per epoch on this network.
-    #[serde(default)]
     pub slots_per_epoch: u64,
     /// The length of a slot, in milliseconds; 0 until the chain is known.
-    #[serde(default)]
     pub slot_millis: u64,
     /// The start of slot 0, in Unix seconds; 0 until the chain is known.
-    #[serde(default)]
     pub genesis_time: u64,
     /// Coming proposals and sync committee duties.
-    #[serde(default)]
     pub upcoming: Upcoming,
     /// What this node's operator calls the operators of its committees.
-    #[serde(default)]
     pub operator_names: OperatorNames,
 }
 
@@ -141,7 +120,6 @@ pub struct OperatorStatus {
     /// SHA-256 of the operator's public key (DER), 0x-hex.
     pub public_key_sha256: String,
     /// The operator's fees that are not withdrawn yet, read once an epoch; null until they are read.
-    #[serde(default)]
     pub earnings: Option<Earnings>,
 }
 
@@ -153,20 +131,16 @@ pub struct RegistryStatus {
     /// That block's hash, 0x-hex.
     pub block_hash: Option<String>,
     /// That block's timestamp, in Unix seconds; null until the first sync is complete.
-    #[serde(default)]
     pub block_time: Option<u64>,
     /// The execution client's head. The registry trails the head by the network's follow distance.
     pub head_block: Option<u64>,
     /// Blocks that the sync is behind; estimated from the time if no client reports a head.
-    #[serde(default)]
     pub blocks_behind: u64,
     /// The execution client in use.
-    #[serde(default)]
     pub client: Option<String>,
     /// The digest of the registry state at the last synced block, 0x-hex.
     pub digest: Option<String>,
     /// Whether the synced events are verified to be complete.
-    #[serde(default)]
     pub completeness: Completeness,
 }
 
@@ -184,13 +158,10 @@ pub struct Completeness {
     /// Repairs of missing events in the stored registry since the node started.
     pub repaired: u64,
     /// The snapshot that the registry started from, if any.
-    #[serde(default)]
     pub snapshot: Option<Snapshot>,
     /// The checkpoint that the registry started or caught up from, if any.
-    #[serde(default)]
     pub checkpoint: Option<Basis>,
     /// The background reading of the history, while one is needed.
-    #[serde(default)]
     pub audit: Option<crate::Audit>,
 }
 
@@ -210,16 +181,12 @@ pub struct Basis {
     pub trusts_shares: bool,
     /// This operator's shares that sign without trust in the checkpoint: a receipt or a log proves them. 0
     /// after the audit.
-    #[serde(default)]
     pub proven_shares: u64,
     /// This operator's shares that wait for a proof.
-    #[serde(default)]
     pub waiting_shares: u64,
     /// Owners of this operator's validators whose fee recipient only the checkpoint names.
-    #[serde(default)]
     pub unproven_fee_recipients: u64,
     /// Why proofs are missing, and what to do.
-    #[serde(default)]
     pub proofs_missing: Option<String>,
 }
 
@@ -281,14 +248,12 @@ pub struct BeaconStatus {
     /// Whether the beacon node reports that it is syncing.
     pub syncing: Option<bool>,
     /// Whether the beacon node is optimistic, or its execution client is offline.
-    #[serde(default)]
     pub optimistic: Option<bool>,
     /// The genesis validators root, 0x-hex.
     pub genesis_validators_root: Option<String>,
     /// The beacon node in use.
     pub node: Option<String>,
     /// All configured beacon nodes, starting with the one in use.
-    #[serde(default)]
     pub nodes: Vec<BeaconNode>,
 }
 
@@ -299,17 +264,13 @@ pub struct PeersStatus {
     pub connected: usize,
     /// This node's addresses for other nodes' `p2p.trusted_peers`: by host name, and by the addresses in its
     /// ENR.
-    #[serde(default)]
     pub addresses: Vec<String>,
     /// This node's ENR, for other nodes' `p2p.bootnodes`.
-    #[serde(default)]
     pub enr: Option<String>,
     /// The peers in this node's `p2p.trusted_peers`.
-    #[serde(default)]
     pub trusted: Vec<TrustedPeer>,
     /// Subnets of this node's committees that have peers, but no mesh or none of the messages that are due;
     /// the gravest first.
-    #[serde(default)]
     pub troubled_subnets: Vec<TroubledSubnet>,
 }
 
@@ -334,24 +295,18 @@ pub struct ValidatorsStatus {
     /// Shares that can sign.
     pub ready: usize,
     /// Shares that cannot be activated yet.
-    #[serde(default)]
     pub waiting_shares: usize,
     /// Shares that cannot attest because their slashing protection watermarks are ahead of the chain.
-    #[serde(default)]
     pub blocked_shares: usize,
     /// Shares from a checkpoint that wait for a proof. Their state is `share_unusable`, though nothing is
     /// known to be wrong with them.
-    #[serde(default)]
     pub awaiting_proof: usize,
     /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may
     /// be active.
-    #[serde(default)]
     pub unknown: usize,
     /// Validators that the beacon chain has slashed.
-    #[serde(default)]
     pub slashed: usize,
     /// Validator counts by state; `/v1/validators` lists the validators.
-    #[serde(default)]
     pub by_state: BTreeMap<String, usize>,
 }
 
@@ -367,6 +322,5 @@ pub struct Balance {
     /// Duties still running.
     pub running: u64,
     /// Duties with nothing to do: the validator was not selected to aggregate.
-    #[serde(default)]
     pub not_selected: u64,
 }

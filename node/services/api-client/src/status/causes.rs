@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 /// One obstacle or note. TROUBLESHOOTING.md lists the codes; later versions add some.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct Cause {
     /// Its kind, such as `beacon_unavailable`. Stable: compare this, not the sentence.
     pub code: String,
@@ -37,7 +36,6 @@ pub struct Cause {
 
 /// A file system that the node writes to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct Disk {
     /// `data` for the data directory; `history` for the slashing protection database, if that is on another
     /// file system.

@@ -18,26 +18,19 @@ pub struct BeaconNode {
     /// Whether the beacon node lacks a fork that the others follow, and is excluded from that fork on.
     pub is_left_out_at_fork: bool,
     /// Whether the beacon node passes builder registrations on to a relay.
-    #[serde(default)]
     pub relay: Relay,
     /// What the beacon node said while `relay` is `failing`; otherwise null.
-    #[serde(default)]
     pub relay_problem: Option<String>,
     /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused
     /// none since it last took them.
-    #[serde(default)]
     pub fee_recipients_refused: Option<String>,
     /// The version that the beacon node reports; null until it has answered.
-    #[serde(default)]
     pub version: Option<String>,
     /// The newest head seen at the beacon node.
-    #[serde(default)]
     pub head_slot: Option<u64>,
     /// How the beacon node's chain compares with the one that duties follow.
-    #[serde(default)]
     pub standing: Standing,
     /// The smoothed response time of small requests, in microseconds.
-    #[serde(default)]
     pub latency_micros: Option<u64>,
 }
 
@@ -128,20 +121,16 @@ pub struct Safety {
     /// The local clock compared with the beacon nodes' clocks.
     pub clock: Clock,
     /// The registry's age.
-    #[serde(default)]
     pub registry: RegistryAge,
     /// The doppelganger check; none while it withholds nothing and `safety.doppelganger` is off.
     pub doppelganger: Option<Doppelganger>,
     /// Operators whose builder registrations differ from this node's.
     pub registrations_differ: Vec<RegistrationDifference>,
     /// Blocks from this node's beacon node whose fee recipient is not the owner's.
-    #[serde(default)]
     pub blocks_with_other_fee_recipient: u64,
     /// Wrong blocks that leaders proposed since the node started, by leader and flaw.
-    #[serde(default)]
     pub wrong_blocks: Vec<WrongBlocks>,
     /// The slashing brake.
-    #[serde(default)]
     pub brake: SlashingBrake,
 }
 
@@ -306,6 +295,5 @@ pub struct StandbyMachine {
     /// Why the machine cannot become active; empty if it is eligible.
     pub not_eligible_because: Vec<String>,
     /// The code of each entry of `not_eligible_because`; empty for a machine that runs an older version.
-    #[serde(default)]
     pub not_eligible_codes: Vec<String>,
 }

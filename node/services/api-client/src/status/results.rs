@@ -29,10 +29,8 @@ pub struct Inclusion {
     /// Duties that reached no block.
     pub missed: u64,
     /// Duties for which the node could not look into every block, as when its beacon nodes give none.
-    #[serde(default)]
     pub unchecked: u64,
     /// Whether a committee or validator has submitted duties of which none is known to be in a block.
-    #[serde(default)]
     pub unconfirmed: bool,
     /// The first 16 validators behind the cause `duties_not_included`; empty if the role does not have it.
     pub validators: Vec<u64>,

@@ -21,7 +21,6 @@ impl fmt::Display for Percent {
 
 /// An estimate of the operator's performance score, by SSV's published method (SCORE.md).
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct Score {
     /// The last 24 hours.
     pub day: ScoreWindow,
@@ -32,7 +31,6 @@ pub struct Score {
 /// The estimate for a span of time, as far as the node has run in it. Each list of losses has the costliest
 /// first, and five at most.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct ScoreWindow {
     /// The mean of the validators' scores.
     pub percent: Percent,
