@@ -16,7 +16,7 @@ const SCENARIOS = "scripts/devnet.d/scenarios";
 export const PACKAGING = ["scripts/package", "scripts/package.d"];
 const SIGNER_PAGES = ["deploy/manual/SIGNER.md"];
 const UNITS = ["deploy/capstan.service", "deploy/capstan-signer.service", "deploy/capstan.example.toml"];
-const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "UPGRADING.md", "SWITCHING.md", "BACKUP.md"].map((page) => `deploy/manual/${page}`);
+const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "SWITCHING.md", "BACKUP.md"].map((page) => `deploy/manual/${page}`);
 
 /**
  * What scenarios need beyond the usual: an option of scripts/setup, and files that they read.
@@ -32,7 +32,7 @@ const EXTRAS = {
   income: { option: "--geth" },
   manual: { reads: readdirSync(path.join(repository, "deploy/manual")).map((page) => `deploy/manual/${page}`) },
   newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
-  install: { option: "--install", reads: [...INSTALL_PAGES, ...SIGNER_PAGES, ...UNITS, "deploy/compose", "node/interfaces/capstan/tests/released/data"] },
+  install: { option: "--install", reads: [...INSTALL_PAGES, ...UNITS, "deploy/compose", "node/interfaces/capstan/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },

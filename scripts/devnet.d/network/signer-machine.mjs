@@ -96,10 +96,10 @@ export class SignerMachine {
     writeFileSync(this.configFile, this.localConfig);
   }
 
-  start(program = this.net.program) {
+  start() {
     const printed = this.#printed("capstan signer");
     const command = this.kind === "socket" ? printed.replace(/--listen .*/, "--socket signer.sock") : printed;
-    this.net.processes.start(this.name, { command: "sh", args: ["-c", command, program], cwd: this.dir });
+    this.net.processes.start(this.name, { command: "sh", args: ["-c", command, this.net.program], cwd: this.dir });
   }
 
   /** @param {NodeJS.Signals} [signal] */

@@ -15,7 +15,7 @@ export const INSTALL = "sudo apt install ./capstan_*.deb";
 const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capstan /var/backups/capstan";
 
 /** @param {...string} args */
-export const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
+const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
 
 /**
  * @param {Machine} machine

@@ -5,8 +5,9 @@ import { runVisibly } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { run } from "../../network/debian/machine.mjs";
 
-/** The release that deploy/manual/UPGRADING.md leads back to. */
-const COMMIT = "5cfcd341";
+const COMMIT = "9da2ae96";
+/** What cargo calls the program's package in that commit. */
+const PACKAGE = "app";
 const SOURCES = path.join(repository, "target", `release-${COMMIT}`);
 const GIVEN = process.env.CAPSTAN_INSTALL_FROM;
 /** Its program, which is there after `buildPrevious`. */
@@ -19,7 +20,7 @@ export async function buildPrevious() {
   });
   mkdirSync(SOURCES, { recursive: true });
   await run("sh", "-c", 'git -C "$0" archive "$1" | tar -x -C "$2"', repository, COMMIT, SOURCES);
-  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", "capstan", "--target-dir", "target"], { cwd: SOURCES });
+  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", PACKAGE, "--target-dir", "target"], { cwd: SOURCES });
   return time;
 }
 

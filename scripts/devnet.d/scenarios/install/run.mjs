@@ -1,5 +1,5 @@
 // The scenario `install`: what scripts/package makes, used as the handbook says. One operator moves from the Go node's files to the Debian package,
-// to another installation and to the image, and then between this release and the previous one.
+// to another installation and to the image, and then from the previous release to this one.
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { repository } from "../../lib/layout.mjs";
@@ -9,7 +9,7 @@ import { runPackage } from "./debian.mjs";
 import { runImage } from "./image.mjs";
 import { Machine, run } from "../../network/debian/machine.mjs";
 import { packPrevious } from "./previous.mjs";
-import { runRollback } from "./rollback.mjs";
+import { runUpgrade } from "./upgrade.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -56,16 +56,16 @@ export async function runInstall(net) {
   await machine.shell(...blocks("INSTALL.md", "The archive"), "/usr/local/bin/capstan --version");
   await runImage(net, machine.path(await machine.shell("ls capstan-*-image.tar")), machine.path("."));
   await machine.shell("sudo rm -rf /usr/local/bin/capstan /etc/capstan /var/lib/capstan");
-  await runRollback(net, machine);
+  await runUpgrade(net, machine);
 }
 
-/** The upgrade and the way back alone. */
+/** The upgrade alone. */
 export const INSTALL_IN_SHORT = {
   plan: INSTALL,
   before: async (/** @type {Network} */ net) => run(...packing(net), (await newMachine(net)).path("."), "deb"),
   async run(/** @type {Network} */ net) {
     const machine = new Machine(net);
     await machine.boot();
-    await runRollback(net, machine);
+    await runUpgrade(net, machine);
   },
 };
