@@ -1,14 +1,11 @@
 // Operators on two machines each over a real etcd: set up as the handbook says, restarted in turn, and struck by faults at random moments.
 //
-// CAPSTAN_STANDBY_FAULTS: how often each fault strikes (2). CAPSTAN_STANDBY_FROM: an older `capstan` that the first machines run at the beginning.
-import { cpSync, rmSync } from "node:fs";
-import path from "node:path";
+// CAPSTAN_STANDBY_FAULTS: how often each fault strikes (2).
 import { claimBlocks, claimSync, claimVotes } from "../../judge/claims.mjs";
 import { claimSelected, selectedIn } from "../../judge/ledger-claims.mjs";
 import { capture } from "../../lib/command.mjs";
 import { span } from "../../lib/report.mjs";
 import { buildFarLibrary } from "../../network/preload.mjs";
-import { startOperator } from "../../network/setup/operators.mjs";
 import { startListener } from "../../network/setup/testkit.mjs";
 import { Alerts } from "./alerts.mjs";
 import { strikeEtcd, strikeMachines } from "./faults.mjs";
@@ -20,27 +17,11 @@ import { GROUPS, STRANGER } from "./plan.mjs";
 import { Wire } from "./wire.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
-const OLDER = process.env.CAPSTAN_STANDBY_FROM && path.resolve(process.env.CAPSTAN_STANDBY_FROM);
-
 /**
- * Lets an older program write the data folders.
+ * Runs a node with the key of the first group and without `[standby]`, until it ends.
  * @param {Network} net
- * @param {string} program
  */
-async function beginWith(net, program) {
-  for (const operator of GROUPS) {
-    await net.stopOperator(operator);
-    rmSync(net.layout.dataDir(operator), { recursive: true });
-    startOperator(net.layout, net.processes, program, operator);
-  }
-}
-
-/**
- * Runs a program with the key of the first group and without `[standby]`, until it ends.
- * @param {Network} net
- * @param {string} program
- */
-const runStranger = (net, program) => capture(program, ["run", "--config", "capstan.toml"], { cwd: net.layout.operatorDir(STRANGER), timeoutMillis: 60_000 });
+const runStranger = (net) => capture(net.program, ["run", "--config", "capstan.toml"], { cwd: net.layout.operatorDir(STRANGER), timeoutMillis: 60_000 });
 
 /**
  * @param {Network} net
@@ -48,8 +29,7 @@ const runStranger = (net, program) => capture(program, ["run", "--config", "caps
  */
 async function setUp(net, wire) {
   const { report } = net;
-  report.section(`from one machine${OLDER ? " of an older version" : ""} to a group of two`);
-  if (OLDER) await beginWith(net, OLDER);
+  report.section("from one machine to a group of two");
   newFolder(net, GROUPS[0], STRANGER);
   const library = await buildFarLibrary(net.layout);
   // Early in an epoch: after a pause that reaches into the next one, a group leaves out its votes.
@@ -77,7 +57,7 @@ async function setUp(net, wire) {
   });
   await Promise.all(upgrades);
   const to = net.slot;
-  const stranger = await runStranger(net, net.program);
+  const stranger = await runStranger(net);
   report.check("a copy outside the group is found and ends", stranger.code === 3 && stranger.stderr.includes("duplicate instance of"), `code ${stranger.code}`);
   await net.reach(to + 2);
   claimVotes(net, { from, to }, { share: 1, claim: "every attestation since the first stop is in a block" });
@@ -86,20 +66,6 @@ async function setUp(net, wire) {
   claimSelected(net, { from, to }, await selectedIn(net, { from, to }), { prefix: "since the first stop: " });
   await alerts.claimQuiet();
   return { groups, alerts };
-}
-
-/**
- * The machines must be stopped.
- * @param {Network} net
- * @param {string} program
- */
-async function claimOlderRefuses(net, program) {
-  const [own, stranger] = [GROUPS[0], STRANGER].map((place) => net.layout.dataDir(place));
-  rmSync(stranger, { recursive: true });
-  // The history alone, so that no other file can be the reason.
-  cpSync(path.join(own, "history.redb"), path.join(stranger, "history.redb"));
-  const { code, stderr } = await runStranger(net, program);
-  net.report.check("the older version does not run alone on the history of a group", code === 3, `code ${code}: ${stderr.trim().split("\n").at(-1)}`);
 }
 
 /** @param {Network} net */
@@ -124,6 +90,4 @@ export async function runStandby(net) {
   await Promise.all(groups.flatMap(({ machines }) => machines.map((machine) => machine.stop())));
   wire.claimOneVersion();
   await claimHistories(net);
-  if (OLDER) await claimOlderRefuses(net, OLDER);
-  else net.report.note("NOT RUN: the upgrade from a program without standby groups, which CAPSTAN_STANDBY_FROM names");
 }

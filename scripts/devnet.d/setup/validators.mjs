@@ -1,2 +1,0 @@
-// Scripts outside the project make their keystores through this path.
-export * from "../network/setup/validators.mjs";
