@@ -23,8 +23,8 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
                 --short: the quick version
                 --verbose: print every claim, in the place of a summary and the file check.log
   check NAME... run these scenarios, each on a network of its own:
-                chain blinded relay faults gloas moved copies ceremony empty-slots
-                bad-days geth monitoring causes events finality install newcomer manual upkeep clients kills standby signer pool large moves rewards income peers go-peers traces dead-leader best-block gas-limit prysm reth go-node go-and-back trial ssv-dkg arm64 slow
+                chain relay faults gloas moved copies ceremony empty-slots
+                bad-days geth monitoring causes events install newcomer manual upkeep clients kills standby signer pool large moves income peers go-peers traces dead-leader best-block gas-limit prysm reth go-node go-and-back trial ssv-dkg arm64 slow
                 --short: the quick version of install
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
                 --cause TEXT: the same for the scenario causes

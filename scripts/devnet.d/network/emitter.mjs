@@ -1,7 +1,7 @@
 // Many contract events, and the ids that the execution client's own logs give them.
 import { rpc } from "../lib/http.mjs";
 import { CHAIN_ID } from "../lib/layout.mjs";
-import { send } from "./calls.mjs";
+import { CLUSTER_WORDS, WORD_DIGITS, liquidateCalldata, send } from "./calls.mjs";
 /** @import { Network } from "./network.mjs" */
 
 const ACCOUNT = 9;
@@ -57,17 +57,36 @@ export async function startEmitter(net) {
 }
 
 /**
+ * The data of a liquidation's or a reactivation's event: the offset of the operators, the tuple, and the operators.
+ * @param {Network} net
+ * @param {string} hash of the transaction
+ */
+async function eventData(net, hash) {
+  /** @type {{ logs: { data: string }[] }} */
+  const { logs } = await rpc(net.layout.executionUrl, "eth_getTransactionReceipt", [hash]);
+  return logs[logs.length - 1].data.slice(2);
+}
+
+/**
  * The owner reactivates a cluster that has no debts.
  * @param {Network} net
  * @param {{ account: number }} cluster
  * @param {string} liquidation the hash of that transaction
  */
 export async function reactivate(net, { account }, liquidation) {
-  /** @type {{ logs: { data: string }[] }} */
-  const { logs } = await rpc(net.layout.executionUrl, "eth_getTransactionReceipt", [liquidation]);
-  // The event's data are operators and tuple: the call's arguments.
-  const data = (await calldata(net, `reactivate(uint64[],${CLUSTER})`, [])) + logs[logs.length - 1].data.slice(2);
+  const data = (await calldata(net, `reactivate(uint64[],${CLUSTER})`, [])) + (await eventData(net, liquidation));
   return send(net, { account, name: "reactivation", data });
+}
+
+/**
+ * The owner liquidates a cluster that it has reactivated.
+ * @param {Network} net
+ * @param {{ account: number, operators: number[] }} cluster
+ * @param {string} reactivation the hash of that transaction
+ */
+export async function liquidateAgain(net, { account, operators }, reactivation) {
+  const tuple = (await eventData(net, reactivation)).slice(WORD_DIGITS, (1 + CLUSTER_WORDS) * WORD_DIGITS);
+  return send(net, { account, name: "liquidation", data: liquidateCalldata(net.state.accounts[account], operators, tuple) });
 }
 
 /**

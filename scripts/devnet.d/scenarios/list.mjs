@@ -9,7 +9,6 @@ import { ARM64, arm64Program, runArm64 } from "./arm64/run.mjs";
 import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
 import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
 import { BEST_BLOCK, SPARE, runBestBlock } from "./best-block/run.mjs";
-import { runBlinded } from "./blinded/run.mjs";
 import { CAUSES } from "./causes/plan.mjs";
 import { needsCauses, runCauses, startCauses } from "./causes/run.mjs";
 import { runCeremony } from "./ceremony/run.mjs";
@@ -22,7 +21,6 @@ import { runEmptySlots } from "./empty-slots/run.mjs";
 import { natsServer } from "./events/nats.mjs";
 import { EVENTS, runEvents } from "./events/run.mjs";
 import { runFaults } from "./faults/run.mjs";
-import { runFinality } from "./finality/run.mjs";
 import { TWO_GAS_LIMITS, runGasLimit } from "./gas-limit/run.mjs";
 import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
@@ -48,9 +46,8 @@ import { PEERS, runPeers } from "./peers/run.mjs";
 import { runPool } from "./pool/run.mjs";
 import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
-import { runRelay } from "./relay/run.mjs";
+import { FORKS as RELAY_FORKS, blindedBefore, runRelay } from "./relay/run.mjs";
 import { RETH, needsReth, runReth, startReth } from "./reth/run.mjs";
-import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
 import { SSV_DKG, needsSsvDkg, runSsvDkg } from "./ssv-dkg/run.mjs";
@@ -122,8 +119,7 @@ export const SCENARIOS = {
   // Before Boole each of some 40 aggregates and contributions is a consensus of its own. With the beacon nodes' verification, two processors
   // need 1.5 s for them, and they must be done within the last third of the slot.
   chain: { plan: ALL_DUTIES, run: runChain, tools: ["listener"], minSecondsPerSlot: 5, signaturesPerSlot: 10_000 },
-  blinded: { plan: settled("blinded", { fulu: 3, boole: 1 }), run: runBlinded, beaconOptions: () => ({ isBlinded: true }), signaturesPerSlot: LOAD.high },
-  relay: { plan: { ...settled("relay", { fulu: 0, boole: 1 }), asksBuilder: true }, run: runRelay, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), signaturesPerSlot: LOAD.high },
+  relay: { plan: { ...settled("relay", RELAY_FORKS), asksBuilder: true }, run: runRelay, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, blindedBefore: blindedBefore() }), signaturesPerSlot: LOAD.high },
   faults: { plan: settled("faults", { fulu: 0, boole: 1 }), needs: faketimeLibrary, run: runFaults, tools: ["traitor"], signaturesPerSlot: LOAD.high },
   // From Gloas on the first half of a slot has the deadlines of two thirds: with shorter slots two processors are too few for all these programs.
   gloas: { plan: settled("gloas", GLOAS_FORKS), run: runGloas, minSecondsPerSlot: 6, signaturesPerSlot: LOAD.highest },
@@ -150,7 +146,6 @@ export const SCENARIOS = {
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
   causes: { plan: CAUSES, needs: needsCauses, start: startCauses, run: runCauses, isIsolated: true, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
-  finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   // The earlier release's data is of a chain with these slots.
   install: { plan: INSTALL, needs: needsContainers, before: beforeInstall, run: runInstall, short: INSTALL_IN_SHORT, secondsPerSlot: 3, isOnRequest: true },
   newcomer: { plan: NEWCOMER_PLAN, needs: needsNewcomer, before: beforeNewcomer, run: runNewcomer, isOnRequest: true },
@@ -165,7 +160,6 @@ export const SCENARIOS = {
   pool: { plan: POOL, run: runPool, secondsPerSlot: 2, isOnRequest: true },
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
-  rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   income: { plan: INCOME, needs: needsGeth, start: startIncome, run: runIncome, isOnRequest: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
   // A round lasts a sixth of a slot, and has three steps over four hops.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeExports, parseCsv, weiOf } from "../scenarios/income/judge.mjs";
+import { addsUp, judgeExports, parseCsv, weiOf } from "../scenarios/income/judge.mjs";
 
 const MIDNIGHT = Date.parse("2027-02-01T00:00:00Z") / 1000;
 const epoch = (number, closing, opening, gain, rest) => ({ time: MIDNIGHT + (number - 1) * 384, closing, opening, gains: { "0xfe": gain }, withdrawals: [], blocks: [], ...rest });
@@ -76,4 +76,11 @@ test("a wei that reached the account outside our blocks is a difference too", ()
 test("cells are read with every digit", () => {
   assert.deepEqual(parseCsv('a,b,c\n"x, ""y""",,-0.5\n'), [{ a: 'x, "y"', b: "", c: "-0.5" }]);
   assert.deepEqual(["-0.000000001", "12.000000000000000003", "unknown", "", undefined].map(weiOf), [-(10n ** 9n), 12n * 10n ** 18n + 3n, null, null, null]);
+});
+
+test("causes must explain the whole loss", () => {
+  const amounts = { earned: 3, ideal: 10, lost_by_cause: { a: 5, b: 2 }, lost_by_operator: { 4: 5 } };
+  const others = [{ ideal: 11 }, { lost_by_cause: { a: 8, b: -1 } }, { lost_by_operator: { 4: 8 } }];
+  assert.ok(addsUp({ gwei: amounts }) && !addsUp({ gwei: null }));
+  assert.ok(others.every((other) => !addsUp({ gwei: { ...amounts, ...other } })));
 });

@@ -188,7 +188,7 @@ test("up and every form of check end what they started when they are interrupted
   const clone = mkdtempSync(path.join(os.tmpdir(), "clone-"));
   t.after(() => rmSync(clone, { recursive: true, force: true }));
   const main = cloneWithMuteChain(clone);
-  for (const command of [["up"], ["check"], ["check", "blinded"], ["check", "slow"]]) {
+  for (const command of [["up"], ["check"], ["check", "copies"], ["check", "slow"]]) {
     const dir = path.join(clone, "net");
     const args = [main, ...command, "--binary", process.execPath, "--dir", dir, "--base-port", String(await freePort())];
     const processes = new Processes(new Layout({ dir }));

@@ -52,7 +52,7 @@ const { values: args } = parseArgs({
     "execution-head": { type: "string" },
     "empty-slot": { type: "string", multiple: true, default: [] },
     "lost-slot": { type: "string", multiple: true, default: [] },
-    "blinded-local": { type: "boolean", default: false },
+    "blinded-before": { type: "string" },
     "verify-last": { type: "boolean", default: false },
     port: { type: "string" },
     dir: { type: "string" },
@@ -157,10 +157,11 @@ api.validator.publishAggregateAndProofsV2 = coalescer.wrap(api.validator.publish
 api.validator.publishContributionAndProofs = coalescer.wrap(api.validator.publishContributionAndProofs, "contributionAndProofs", (item) =>
   ssz.altair.SignedContributionAndProof.serialize(item),
 );
-if (args["blinded-local"]) {
+if (args["blinded-before"]) {
+  const end = Number(args["blinded-before"]);
   const { produceBlockV3 } = api.validator;
   /** @type {typeof produceBlockV3} */
-  const produceBlinded = (request, ...rest) => produceBlockV3({ ...request, blindedLocal: true }, ...rest);
+  const produceBlinded = (request, ...rest) => produceBlockV3(request.slot < end ? { ...request, blindedLocal: true } : request, ...rest);
   api.validator.produceBlockV3 = produceBlinded;
 }
 adaptApi(api, { config, chain });

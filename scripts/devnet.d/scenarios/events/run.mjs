@@ -1,4 +1,4 @@
-// The event stream under crashes: a node and a consumer are killed again and again while the contract and the duties go on.
+// The event stream under crashes: a node and a consumer are killed again and again while the contract and the duties go on. Then finality under faults.
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { claimAgreement, claimContractEvents, claimDuties, claimFinal, claimFinalProposals, claimSchemas, finalize } from "../../judge/events/claims.mjs";
@@ -12,6 +12,7 @@ import { reorganise } from "../../network/moving.mjs";
 import { OBSERVER, startObserverNode } from "../../network/observer-node.mjs";
 import { SUBSCRIBED, act, printed, subscribe } from "../../network/subscribers.mjs";
 import { startBadTargets } from "./bad-targets.mjs";
+import { runFinality } from "./finality.mjs";
 import { idsInStream, natsServer } from "./nats.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
@@ -158,7 +159,7 @@ export async function runEvents(net) {
   await net.reach(net.slot + SLOTS_PER_EPOCH);
   await send(net, { account: 0, data: wordCalldata("setAccounting", 0), name: "end of accounting" });
   await emitter.end();
-  await liquidate(net, cluster);
+  const liquidation = await liquidate(net, cluster);
   await net.reach(net.slot + SLOTS_PER_EPOCH);
   await claimContractEvents(net, [...net.plan.operators, OBSERVER]);
   for (const operator of [STEADY[0], KILLED]) await claimDuties(net, operator, settled);
@@ -169,5 +170,6 @@ export async function runEvents(net) {
   await claimFinal(net, KILLED);
   await claimFinal(net, STEADY[0]);
   await claimFinalProposals(net, STEADY[0]);
+  await net.report.attempt("final events under faults", () => runFinality(net, liquidation.hash));
   await claimSchemas(net);
 }

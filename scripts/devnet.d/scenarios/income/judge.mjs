@@ -1,4 +1,4 @@
-// The CSV of `capstan rewards` against the balances on both chains: pure judgements, in whole gwei and wei.
+// The answers of `capstan rewards` against the balances on both chains, and against themselves: pure judgements, in whole gwei and wei.
 import { valueOrNew } from "../../lib/maps.mjs";
 import { range } from "../../lib/plans.mjs";
 /** @import { Range } from "../../lib/types.mjs" */
@@ -192,4 +192,18 @@ export function judgeExports(chain, exports) {
   const tables = Object.fromEntries(VIEWS.map((view) => [view, parseCsv(exports[view])]));
   const views = VIEWS.map((view) => ({ view, rows: tables[view].length, wrong: view === "block" ? compareBlocks(chain, tables) : compare(tables[view], paidBy(chain, view), KEYS[view].ofRow) }));
   return { views, doubts: VIEWS.flatMap((view) => doubtsIn(view, tables[view])) };
+}
+
+/** @typedef {{ gwei: { earned: number, ideal: number, lost_by_cause: Record<string, number>, lost_by_operator: Record<string, number> } | null }} Sums */
+
+/** @param {Record<string, number>} amounts */
+export const totalOf = (amounts) => Object.values(amounts).reduce((all, one) => all + one, 0);
+
+/**
+ * Whether the causes explain the whole difference from the ideal, and no operator is charged beyond it.
+ * @param {Sums} sums
+ */
+export function addsUp({ gwei }) {
+  if (!gwei || Object.values(gwei.lost_by_cause).some((lost) => lost <= 0)) return false;
+  return totalOf(gwei.lost_by_cause) === gwei.ideal - gwei.earned && totalOf(gwei.lost_by_operator) <= gwei.ideal - gwei.earned;
 }

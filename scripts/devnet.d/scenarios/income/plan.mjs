@@ -33,12 +33,13 @@ export function stakeOf(validator) {
   return { ether: validator === 0 ? 2048 : 480, prefix: "02" };
 }
 
-export const EPOCHS = { first: 0, last: 19 };
-/** In the middle of these epochs. The relay withholds a block when the moved validators are back at work. */
-export const AT = { exit: 2, move: 3, liquidation: 5, withholding: 12 };
+export const EPOCHS = { first: 0, last: 23 };
+/** In these epochs. The relay withholds a block, and the first operator dies, when the moved validators are back at work. */
+export const AT = { exit: 2, move: 3, liquidation: 5, withholding: 12, death: 14 };
 
 /**
- * Capstan has 27 % of the stake. In the first sync committee, of epochs 0 to 7, are one with several seats and some of each kind that leaves.
+ * Capstan has 27 % of the stake, so the helper finalizes alone: Lodestar's answers about an inactivity leak are not what its chain does.
+ * In the first sync committee, of epochs 0 to 7, are one with several seats and some of each kind that leaves.
  * @satisfies {Plan}
  */
 export const INCOME = {

@@ -1,4 +1,5 @@
-// Twenty epochs on geth with builders' and local blocks, a liquidation, a move and an exit: the CSV has what the balances and the fee recipients got.
+// A chain on geth with builders' and local blocks, a liquidation, a move, an exit and dead operators: the CSV has what the balances and the fee
+// recipients got, and every loss has its cause.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { senderArgs } from "../../lib/capstan.mjs";
@@ -16,6 +17,7 @@ import { publicKeyHex, splitValidators } from "../../network/setup/validators.mj
 import { holdersOf, readEpoch } from "./chain.mjs";
 import { JUDGED_NODES, chainFile, claimExports } from "./claims.mjs";
 import { changeOf } from "./judge.mjs";
+import { claimLosses, killOperators, lostSlots } from "./losses.mjs";
 import { AT, EPOCHS, EXITING, LIQUIDATED, MOVED, NEW_OPERATORS, WITHDRAWAL_ADDRESS, WITH_OWN_RECIPIENT, recipientFor, stakeOf } from "./plan.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Chain } from "./judge.mjs" */
@@ -41,7 +43,7 @@ export async function startIncome(net, input) {
   const whenRegistered = async () => {
     await Promise.all(WITH_OWN_RECIPIENT.map((account) => asOwner(net, account, ["account", "fee-recipient", "--recipient", recipientFor(account)])));
   };
-  await net.start({ ...input, beaconOptions: { builder: layout.relayUrl, deposits }, whenRegistered, isEarly: true });
+  await net.start({ ...input, beaconOptions: { builder: layout.relayUrl, deposits, lostSlots: lostSlots() }, whenRegistered, isEarly: true });
   startObserverNode(net, plan.clusters.map(({ account }) => net.state.accounts[account]));
   startScript(processes, "load", ["network/geth/load.mjs", "--execution", layout.executionUrl, "--light"]);
 }
@@ -136,6 +138,7 @@ export async function runIncome(net) {
   report.section(`epochs ${EPOCHS.first} to ${EPOCHS.last} on the chains`);
   const beacon = await connect(layout.beaconUrl);
   const events = Object.entries({ exit, move, liquidate }).map(([name, act]) => report.attempt(`the owner's ${name}`, () => act(net)));
+  events.push(report.attempt("the dead operators", () => killOperators(net)));
   const holders = holdersOf(net);
   /** @type {Chain} */
   const chain = { judged: EPOCHS, holders, genesis: holders.map((_holder, validator) => stakeOf(validator).ether * GWEI_PER_ETHER), epochs: [] };
@@ -149,6 +152,8 @@ export async function runIncome(net) {
 
   await net.reach(firstSlotOf(EPOCHS.last + 3) - 1, 0);
   await Promise.all(JUDGED_NODES.map((node) => report.attempt(`the last epoch at node ${node}`, () => awaitLastEpoch(net, node))));
+  report.section("the causes of losses");
+  for (const node of JUDGED_NODES) await report.attempt(`the losses at node ${node}`, () => claimLosses(net, node));
   for (const how of /** @type {const} */ (["running", "stopped"])) {
     report.section(`the export of ${how} nodes`);
     if (how === "stopped") await Promise.all(JUDGED_NODES.map((node) => net.stopOperator(node)));

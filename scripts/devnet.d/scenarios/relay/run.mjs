@@ -1,8 +1,9 @@
-// Blocks with a relay in the way: it has nothing, is late, talks nonsense, and in each case the local block wins in time.
-import { claimBlocks, claimVotes, recipientsOf } from "../../judge/claims.mjs";
+// Blinded blocks of the beacon nodes' own payloads, before and after Fulu.
+// Then a relay in the way: it has nothing, is late, talks nonsense, and in each case the local block wins in time.
+import { claimBlocks, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { earliest } from "../../judge/latency.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
-import { epochOf } from "../../lib/beacon-api.mjs";
+import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
 import { inWindow, windowOf } from "../../lib/window.mjs";
@@ -13,17 +14,21 @@ import { inTime, judgeRegistrations } from "./judge.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { RelayLine } from "../../network/relay-process.mjs" */
 
+/** Fulu begins among these epochs. */
+const BLINDED = { first: 1, last: 4 };
+export const FORKS = { fulu: 3, boole: 1 };
+export const blindedBefore = () => firstSlotOf(BLINDED.last + 1);
+
 const PHASES = /** @type {const} */ ([
-  { mode: "none", epochs: [2, 3], claim: "the relay has nothing (204)" },
-  { mode: "late", epochs: [4, 5], claim: "the relay is late beyond its budget" },
-  { mode: "garbage", epochs: [6, 7], claim: "the relay answers garbage" },
+  { mode: "none", epochs: [5, 6], claim: "the relay has nothing (204)" },
+  { mode: "late", epochs: [7, 8], claim: "the relay is late beyond its budget" },
+  { mode: "garbage", epochs: [9, 10], claim: "the relay answers garbage" },
 ]);
 const SETTLING_EPOCHS = 1;
 
 /** @param {Network} net */
 export async function runRelay(net) {
   const { report, layout } = net;
-  report.section("a relay in the way");
   const windows = [];
   for (const { mode, epochs, claim } of PHASES) {
     const window = windowOf(epochs[0], epochs[1]);
@@ -34,8 +39,10 @@ export async function runRelay(net) {
   }
   await net.reachEndOf(epochOf(net.slot) + SETTLING_EPOCHS);
   const all = { from: windows[0].window.from, to: windows[windows.length - 1].window.to };
-  await net.readLedgers(all);
+  await claimBlinded(net);
 
+  report.section("a relay in the way");
+  await net.readLedgers(all);
   const lines = readRelayLog(layout);
   claimRegistrations(net, lines);
   for (const { mode, claim, window } of windows) {
@@ -50,6 +57,20 @@ export async function runRelay(net) {
   }
   claimVotes(net, all);
   noteLedgers(net, all);
+  noteRefusals(net);
+}
+
+/** @param {Network} net */
+async function claimBlinded(net) {
+  net.report.section("blinded blocks of the beacon nodes' own payloads");
+  const window = windowOf(BLINDED.first, BLINDED.last);
+  await net.readLedgers(window);
+  claimBlocks(net, window, { claim: "98 % of the slots have a block although all are blinded" });
+  const proposals = net.evidence.items("proposer", window);
+  const blinded = proposals.filter((item) => item.detail.isBlinded).length;
+  net.report.check("every proposal was published blinded", proposals.length > 0 && blinded === proposals.length, `${blinded} of ${proposals.length} proposals, by operator and slot`);
+  claimVotes(net, window);
+  noteLedgers(net, window);
 }
 
 /**

@@ -1,19 +1,22 @@
 // Final events under faults: a block that is lost while a node restarts, an execution client that calls its head finalized, and a deep reorganisation.
 import { createServer, request } from "node:http";
 import { pipeline } from "node:stream";
-import { claimFinal, claimSchemas, finalize } from "../../judge/events/claims.mjs";
+import { claimFinal, finalize } from "../../judge/events/claims.mjs";
 import { claimSame, eventsOf, idsOf } from "../../judge/events/log.mjs";
 import { bodyOf, listen } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
+import { clusterValidators } from "../../lib/plans.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-import { liquidate } from "../../network/calls.mjs";
-import { reactivate, startEmitter } from "../../network/emitter.mjs";
+import { send, wordCalldata } from "../../network/calls.mjs";
+import { liquidateAgain, reactivate } from "../../network/emitter.mjs";
 import { reorganise } from "../../network/moving.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 const RESTARTED = 1;
 const DECEIVED = 2;
 const SLOTS_OFF = 4;
+/** An account without validators. */
+const STRANGER = 9;
 
 /**
  * Starts a proxy, and returns its address.
@@ -57,31 +60,56 @@ async function startFaults(net) {
 }
 
 /**
- * Reactivates the cluster on a branch that loses.
+ * Returns a reader of the events that the deceived node logs from now on.
  * @param {Network} net
  */
-async function claimLosingBranch(net) {
-  const [cluster] = net.plan.clusters;
-  const ready = async () => (await eventsOf(net, DECEIVED, "&type=validator.ready")).filter(({ type }) => type === "validator.ready");
-  const before = (await ready()).length;
-  const liquidation = await liquidate(net, cluster);
-  await reactivate(net, cluster, liquidation.hash);
-  await net.reach(net.slot + 2 * SLOTS_PER_EPOCH);
-  const doomed = await eventsOf(net, DECEIVED, "&type=cluster.liquidated,cluster.reactivated");
-  const final = doomed.filter((event) => event.final);
-  net.report.check("an execution client that calls its head finalized makes nothing final", doomed.length === 2 && final.length === 0, `${final.length} of ${doomed.length} final`);
-  const expected = idsOf([...doomed, ...(await ready()).slice(before)]).reverse();
-  await reorganise(net, liquidation.block);
-  await net.reach(net.slot + 3);
-  const reverted = (await eventsOf(net, DECEIVED, "&type=cluster,validator")).filter(({ type }) => type === "event.reverted");
-  claimSame(net, "validator.ready is reverted with its reactivation, newest first", { found: reverted.map(({ data }) => String(data.id)), expected });
-  const count = (await ready()).length;
-  net.report.check("each validator was ready once on each branch", count === 2 * before, `${count} events for ${before} validators`);
+async function fromNowOn(net) {
+  const known = new Set(idsOf(await eventsOf(net, DECEIVED)));
+  /**
+   * @param {string[]} types
+   * @param {string} [filter] for the node, where it is not these types
+   */
+  async function logged(types, filter = types.join()) {
+    const events = await eventsOf(net, DECEIVED, `&type=${filter}`);
+    return events.filter(({ id, type }) => types.includes(type) && !known.has(id));
+  }
+  return logged;
 }
 
-/** @param {Network} net */
-export async function runFinality(net) {
+/**
+ * Liquidates and reactivates the cluster on a branch that loses.
+ * @param {Network} net
+ * @param {string} reactivation the hash of the cluster's last transaction
+ */
+async function claimLosingBranch(net, reactivation) {
+  const [cluster] = net.plan.clusters;
+  const logged = await fromNowOn(net);
+  const liquidation = await liquidateAgain(net, cluster, reactivation);
+  await reactivate(net, cluster, liquidation.hash);
+  await net.reach(net.slot + 2 * SLOTS_PER_EPOCH);
+  const doomed = await logged(["cluster.liquidated", "cluster.reactivated"]);
+  const final = doomed.filter((event) => event.final);
+  net.report.check("an execution client that calls its head finalized makes nothing final", doomed.length === 2 && final.length === 0, `${final.length} of ${doomed.length} final`);
+  const expected = idsOf([...doomed, ...(await logged(["validator.ready"]))]).reverse();
+  await reorganise(net, liquidation.block);
+  await net.reach(net.slot + 3);
+  const reverted = await logged(["event.reverted"], "cluster,validator");
+  claimSame(net, "validator.ready is reverted with its reactivation, newest first", { found: reverted.map(({ data }) => String(data.id)), expected });
+}
+
+/**
+ * Needs a cluster that is liquidated, and of whose validators one has exited.
+ * @param {Network} net
+ * @param {string} liquidation the hash of that transaction
+ */
+export async function runFinality(net, liquidation) {
   net.report.section("final events under faults");
+  const logged = await fromNowOn(net);
+  // The cluster has no balance.
+  await send(net, { account: 0, data: wordCalldata("updateNetworkFee", 0), name: "end of the network fee" });
+  const reactivation = await reactivate(net, net.plan.clusters[0], liquidation);
+  const hasProposed = async () => (await logged(["proposal.made"])).length > 0;
+  await waitFor("block of the reactivated cluster", hasProposed, { deadlineMillis: 10 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: net.slotMillis });
   const lost = await startFaults(net);
   const ofLostBlock = async () => {
     const events = await eventsOf(net, RESTARTED, "&type=proposal,duty.missed");
@@ -92,11 +120,15 @@ export async function runFinality(net) {
   const off = { from: net.slot + 1, to: net.slot + SLOTS_OFF };
   await net.reach(off.to + 1);
   await net.restart(RESTARTED);
-  await claimLosingBranch(net);
+  await claimLosingBranch(net, reactivation.hash);
+  const ready = await logged(["validator.ready"]);
+  const active = clusterValidators(net.plan).length - 1;
+  net.report.check("each validator was ready once on each branch", ready.length === 2 * active, `${ready.length} events for ${active} validators`);
 
   const gap = (await eventsOf(net, RESTARTED, "&type=duty.missed")).findLast(({ type }) => type === "duty.gap")?.data;
   net.report.check("a reader of missed duties learns when the node was off", Number(gap?.from_slot) <= off.from && Number(gap?.to_slot) >= off.to, `off in slots ${off.from} to ${off.to}: ${JSON.stringify(gap)}`);
-  await startEmitter(net);
+  // When this is final, so is the lost block's slot.
+  await send(net, { account: STRANGER, data: wordCalldata("setFeeRecipientAddress", 1), name: "change of a fee recipient" });
   await net.reach(net.slot + 2);
   await finalize(net);
   await claimFinal(net, RESTARTED);
@@ -104,5 +136,4 @@ export async function runFinality(net) {
   const told = (await ofLostBlock()).filter((event) => event.final).map(({ type, data }) => `${type} (${data.reason})`).sort().join(", ");
   const missed = "duty.missed (not_canonical), proposal.missed (not_canonical)";
   net.report.check("a block that was lost before a restart is final only as missed", status === 404 && told === missed, `slot ${lost.slot}: the beacon node answers ${status}, the log says ${told}`);
-  await claimSchemas(net);
 }
