@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api_client::checkpoints::Sources;
-use common::sync::Mutex;
 use futures::future::BoxFuture;
 use health::Reason;
+use parking_lot::Mutex;
 use registry::{CheckpointSource, Completeness, Finding, Follower, Registry, ShareProofs, UnprovenShares};
 use types::{NetworkRules, OperatorId, Root};
 use url::Url;

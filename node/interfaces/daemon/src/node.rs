@@ -14,11 +14,11 @@ use std::time::Instant;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use beacon::BeaconNodes;
-use common::sync::Mutex;
 use events::delivery::Deliveries;
 use journal::DutyLog;
 use network::NetworkHandle;
 use operator::{Overview, SlotClock};
+use parking_lot::Mutex;
 use registry::Registry;
 use tokio_util::sync::CancellationToken;
 use types::{CommitteeId, OperatorId};

@@ -14,10 +14,10 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, bail, ensure};
 use api::StoppedOwner;
-use common::sync::Mutex;
 use common::time::unix_millis;
 use health::Reason;
 use operator::{AssignedValidator, ConditionCause, Overview};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 use types::{Address, Epoch, PublicKeyBytes};

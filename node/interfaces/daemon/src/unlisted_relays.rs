@@ -2,8 +2,8 @@
 //! `proposals.builders` lists.
 
 use beacon::RelayState;
-use common::sync::Mutex;
 use health::Reason;
+use parking_lot::Mutex;
 use types::rules::BeaconSpec;
 use types::{BeaconFork, Epoch};
 

@@ -49,8 +49,8 @@ pub(crate) mod submit;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use duty::{BufferQuotas, FailureReason, Input};
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use types::CommitteeId;
 

@@ -2,13 +2,14 @@
 //! monitoring.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use journal::{DutyLog, DutyRecord, LogError};
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
+use parking_lot::Mutex;
 use registry::{ExitRequest, RecipientChange, RegistryStatus};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
 use types::rules::ForkLifecycle;

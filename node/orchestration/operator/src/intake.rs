@@ -21,12 +21,13 @@ mod queue;
 mod tests;
 mod validate;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use futures::future::{BoxFuture, FutureExt};
 use network::{InboundMessage, NetworkEvent, NetworkHandle, Verdict};
+use parking_lot::Mutex;
 use qbft::CommitteeKeys;
 use tokio::sync::mpsc;
 use types::{CommitteeId, MessageId, OperatorId, RunnerRole, Thresholds};

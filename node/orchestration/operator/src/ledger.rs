@@ -27,9 +27,9 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use common::sync::Mutex;
 use duty::{DutyEnd, FailureReason};
 use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan, Selection};
+use parking_lot::Mutex;
 use serde::Serialize;
 use types::{
     BeaconRole, CommitteeId, Epoch, MessageId, OperatorId, Round, SignedSsvMessage, Slot, ValidatorDuty,

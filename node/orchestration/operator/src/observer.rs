@@ -7,12 +7,13 @@ mod gossip;
 mod outcome;
 mod pending;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
+use parking_lot::Mutex;
 use registry::RegistryStatus;
 use tokio::sync::{Notify, mpsc, watch};
 use types::ChainRules;

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{Epoch, Root};
 
 use crate::calendar::{Day, Times};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use beacon::{BlockHeader, NodeName, Payment};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::text::printable;
 use types::{Root, Slot, ValidatorIndex};
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use beacon::{CallError, NodeName, RewardSource};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use types::Slot;
 

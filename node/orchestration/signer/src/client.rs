@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use common::time::unix_millis;
 use operator::{MessageSigner, SignError};
+use parking_lot::Mutex;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};

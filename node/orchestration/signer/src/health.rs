@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::SignatureBytes;
 use vault::SignRefusal;
 

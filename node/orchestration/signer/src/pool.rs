@@ -3,10 +3,9 @@
 //! **Bound**: [`CONNECTIONS`]; a further request waits for one, and fails after the timeout.
 
 use std::collections::VecDeque;
-use std::sync::{Condvar, PoisonError};
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::{Condvar, Mutex};
 
 use crate::connection::Connection;
 use crate::error::{Result, SignerError};
@@ -41,10 +40,9 @@ impl Pool {
         timeout: Duration,
         open: impl FnOnce() -> Result<Connection>,
     ) -> Result<Borrowed<'_>> {
-        let waited =
-            self.freed.wait_timeout_while(self.state.lock(), timeout, |state| state.in_use >= CONNECTIONS);
-        let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);
-        if waited.timed_out() {
+        let mut state = self.state.lock();
+        self.freed.wait_while_for(&mut state, |state| state.in_use >= CONNECTIONS, timeout);
+        if state.in_use >= CONNECTIONS {
             return Err(SignerError::Busy);
         }
         state.in_use += 1;

@@ -4,10 +4,10 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use common::time::unix_millis;
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
+use parking_lot::Mutex;
 use ssz::Decode;
 use types::{
     ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot,

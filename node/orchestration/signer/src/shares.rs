@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{PublicKeyBytes, SignatureBytes};
 use vault::{EncryptedShare, Request, SignRefusal, SignerId, Watermarks};
 

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
 use futures::{StreamExt, stream};
+use parking_lot::Mutex;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;

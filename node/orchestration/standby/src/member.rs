@@ -1,12 +1,12 @@
 //! This process as a group member: the vault's fence, the conductor's lease, and its status.
 
 use std::pin::Pin;
-use std::sync::{Arc, MutexGuard, mpsc};
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use health::{Fitness, Reason};
 use operator::{Lease, SlotClaim};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;

@@ -1,8 +1,8 @@
 //! The operator's side: a handler for each HTTP endpoint.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use rand::CryptoRng;
 use types::{ForkVersion, OperatorId};
 
@@ -40,7 +40,7 @@ impl Operator {
     }
 
     pub(crate) fn ceremonies(&self) -> MutexGuard<'_, Ceremonies> {
-        self.ceremonies.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ceremonies.lock()
     }
 
     /// The answer to a ping.

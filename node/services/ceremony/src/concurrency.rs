@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use common::connections::network_of;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 
 /// Issues permits for one resource.
 #[derive(Debug)]

@@ -6,7 +6,6 @@ use std::time::Instant;
 
 use anyhow::Context;
 use common::Reporter;
-use common::sync::Mutex;
 use crypto::rsa::OperatorPrivateKey;
 use dkg::committee::Committee;
 use dkg::envelope::Signer;
@@ -17,6 +16,7 @@ use dkg::output::Validator;
 use dkg::terms::Terms;
 use futures::future::join_all;
 use futures::{StreamExt, TryFutureExt, TryStreamExt, stream};
+use parking_lot::Mutex;
 use rand::RngCore;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;

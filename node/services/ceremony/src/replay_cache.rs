@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use alloy_primitives::{B256, keccak256};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 /// Enough for the three rounds of all concurrent ceremonies.

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use common::files;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::Root;
 use types::rules::NetworkRules;
 

@@ -16,7 +16,6 @@ pub mod redact;
 mod report;
 mod safe_url;
 pub mod secrets;
-pub mod sync;
 pub mod table;
 pub mod text;
 pub mod time;

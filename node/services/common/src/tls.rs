@@ -12,6 +12,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
+use parking_lot::Mutex;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::aws_lc_rs::default_provider;
@@ -24,7 +25,6 @@ use rustls::{
 use zeroize::Zeroizing;
 
 pub use self::pinned::pinned;
-use crate::sync::Mutex;
 use crate::{Unusable, text};
 
 /// The public and system CAs, loaded once: there are hundreds and we connect often.

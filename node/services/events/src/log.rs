@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use registry::Finalized;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;

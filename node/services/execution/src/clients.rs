@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::SafeUrl;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use url::Url;
 

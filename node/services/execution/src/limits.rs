@@ -1,7 +1,7 @@
 //! The request sizes and methods that a client accepts: learnt from its errors, and kept until the process
 //! exits.
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 
 /// Initial and maximum number of blocks per log request.
 const BLOCKS: (u64, u64) = (200, 2000);

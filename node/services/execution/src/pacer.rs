@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// How often `is_busy` is polled while requests wait.

@@ -5,9 +5,10 @@ mod tidy;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use store::{Archive, Batch, JournalDb, JournalTable, StoreError};
 use types::{Slot, ValidatorIndex};
 
@@ -191,7 +192,7 @@ impl DutyLog {
     }
 
     fn writing(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writing.lock()
     }
 
     /// The duties of one slot.

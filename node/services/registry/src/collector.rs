@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use checkpoint::{Coverage, Head, ProofStore, Wanted};
 use common::Reporter;
-use common::sync::Mutex;
 use contracts_abi::RegistryEvent;
 use execution::reading::{self, ReadError};
 use execution::{CallError, Client, Clients, Header, Query};
+use parking_lot::Mutex;
 use types::receipts::ReceiptProof;
 use types::{Address, Root};
 

@@ -1,8 +1,10 @@
 //! State of an open file, shared by readers, the writer and recovery. Never waits for the disk.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::StoreError;
 use crate::contain::catch_panic;
@@ -95,6 +97,6 @@ impl<E> State<E> {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner<E>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

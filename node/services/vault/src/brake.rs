@@ -9,8 +9,8 @@
 //! **Bound**: one row for each slashed validator of this operator.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
 use types::{Address, Epoch, PublicKeyBytes};
@@ -119,9 +119,8 @@ impl SlashingPauses {
         self.lock().range(keys).map(|(_, pause)| *pause).collect()
     }
 
-    /// Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, States> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -1,9 +1,10 @@
 //! The key shares that are loaded in memory.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 use crypto::bls::SecretKey;
+use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use types::PublicKeyBytes;
 
 use crate::error::SignRefusal;
@@ -136,14 +137,12 @@ impl KeyRing {
         held.saturating_sub(self.floors.count_with_status(FloorStatus::OpenTime))
     }
 
-    /// Locks the map of loaded key shares for reading. Lock poisoning is ignored: no operation under this
-    /// lock can leave the map inconsistent.
     fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
-        self.held.read().unwrap_or_else(PoisonError::into_inner)
+        self.held.read()
     }
 
     /// Locks the map of loaded key shares for writing.
     fn write(&self) -> RwLockWriteGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
-        self.held.write().unwrap_or_else(PoisonError::into_inner)
+        self.held.write()
     }
 }

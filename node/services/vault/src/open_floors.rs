@@ -5,8 +5,8 @@
 //! **Bound**: one entry for each share that is loaded for signing.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::error::{Result, SignRefusal};
@@ -86,9 +86,8 @@ impl TemporaryMinWatermarks {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
 
-    /// Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, WatermarkFloor>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -2,9 +2,10 @@
 //! for all nodes that connect. It checks every attestation and block itself, and relies on no node's check.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use crypto::bls::FastArithmetic;
+use parking_lot::Mutex;
 use store::HistoryDb;
 use types::{ChainRules, PublicKeyBytes, Slot};
 
@@ -153,7 +154,7 @@ impl Session {
     ) -> Result<Vec<SignerId>, LoadError> {
         let network = &self.chain_rules().network;
         let epoch = network.epoch_of(now);
-        let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut loads = self.loads.lock();
         let mut taken = Vec::new();
         let mut capacity = loads.capacity;
         for (share, claimed) in shares {

@@ -1,7 +1,7 @@
 //! Lets the caller measure how long signing waits for the disk, etcd and the remote signer. The vault itself
 //! reads no clock.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use crate::vault::Vault;
 
@@ -29,13 +29,13 @@ pub trait SigningIoTimer: Send + Sync {
 impl Vault {
     /// Sets the timer that measures how long signing waits for the disk, etcd and the remote signer.
     pub fn set_io_timer(&self, stopwatch: Arc<dyn SigningIoTimer>) {
-        *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
+        *self.stopwatch.write() = Some(stopwatch);
     }
 
     /// Starts timing a wait for the disk, etcd or the remote signer, if a timer is set. Timing ends when the
     /// returned value is dropped.
     pub(crate) fn start_timing(&self, awaited: SigningIo) -> Option<Box<dyn Send>> {
-        let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
+        let stopwatch = self.stopwatch.read();
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))
     }
 

@@ -4,9 +4,10 @@
 //! Calls block on disk writes or BLS signing, so callers must run them outside the async executor.
 
 use std::collections::HashMap;
-use std::sync::{Arc, RwLock};
+use std::sync::Arc;
 
 use crypto::bls::FastArithmetic;
+use parking_lot::RwLock;
 use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};

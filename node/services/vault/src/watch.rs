@@ -8,8 +8,8 @@
 //! **Bound**: one row for each validator that this operator has had, as for the watermarks.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
 use types::{Address, Epoch, PublicKeyBytes};
@@ -96,9 +96,8 @@ impl Watches {
         }
     }
 
-    /// Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, WatchRow>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

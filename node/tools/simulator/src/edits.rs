@@ -662,8 +662,8 @@ pub const DEFECTS: &[Defect] = &[
         name: "early-messages-dropped",
         rule: "blocks",
         file: "orchestration/operator/src/intake/validate.rs",
-        sound: "examined.judge(&lock(seen))",
-        broken: "examined.judge(&lock(seen)).and_then(|it| crate::probes::unless_early(it, inbound, context.rules))",
+        sound: "examined.judge(&seen.lock())",
+        broken: "examined.judge(&seen.lock()).and_then(|it| crate::probes::unless_early(it, inbound, context.rules))",
         is_masked: false,
     },
     Defect {

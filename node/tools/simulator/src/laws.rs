@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, ensure};
+use parking_lot::Mutex;
 
 use crate::history::History;
 use crate::injection::{self, Injection};
@@ -206,7 +206,7 @@ fn check(law: Law, seed: u64, injection: Injection, findings: &Mutex<Findings>) 
             (judge_pair(&day, &more, None, injection), more)
         }
     };
-    let mut findings = findings.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut findings = findings.lock();
     for verdict in judgement.verdicts {
         *findings.duties.entry((law, verdict)).or_default() += 1;
     }
@@ -215,9 +215,8 @@ fn check(law: Law, seed: u64, injection: Injection, findings: &Mutex<Findings>) 
 
 fn search(search: Search, seeds: Range<u64>) -> Findings {
     let (seeds, findings) = (Mutex::new(seeds), Mutex::<Findings>::default());
-    let goes_on =
-        || search.keep_going || findings.lock().is_ok_and(|findings| findings.violations.is_empty());
-    let next = || seeds.lock().ok()?.next().filter(|_| goes_on());
+    let goes_on = || search.keep_going || findings.lock().violations.is_empty();
+    let next = || seeds.lock().next().filter(|_| goes_on());
     let work = || {
         while let Some(seed) = next() {
             [Law::Rewards, Law::Safety, Law::Neighbour]
@@ -226,7 +225,7 @@ fn search(search: Search, seeds: Range<u64>) -> Findings {
         }
     };
     std::thread::scope(|scope| (0..search.threads).for_each(|_| drop(scope.spawn(work))));
-    findings.into_inner().unwrap_or_else(PoisonError::into_inner)
+    findings.into_inner()
 }
 
 /// Checks all laws on these seeds, and prints what became of the duties.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::injection::Injection;
 use crate::invariants::{Invariant, Violation};
@@ -37,7 +38,7 @@ pub fn seeds_with(seeds: Range<u64>, words: &[&str]) -> impl Iterator<Item = u64
 impl Search {
     pub fn run(self, seeds: impl Iterator<Item = u64> + Send) -> Found {
         let shared = Mutex::new((seeds, Found::default()));
-        let lock = || shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || shared.lock();
         let next = || {
             let (seeds, found) = &mut *lock();
             seeds.next().filter(|_| self.keep_going || found.violations.is_empty())

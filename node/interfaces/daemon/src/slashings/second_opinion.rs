@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use beacon::{BeaconNodes, NodeName, Slashing};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 use types::{ChainRules, PublicKeyBytes};
 

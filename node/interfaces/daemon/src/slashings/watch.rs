@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
-use common::sync::Mutex;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use operator::{AssignedValidator, ConditionCause, SlotClock, UnusableShare, ValidatorCondition};
+use parking_lot::Mutex;
 use registry::{ShareFault, ValidatorSet};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};

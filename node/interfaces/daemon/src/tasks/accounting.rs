@@ -21,11 +21,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
 use common::time::unix_seconds;
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
 use operator::{SelectedValidators, ValidatorSelection};
+use parking_lot::Mutex;
 use registry::{Action, Activity, ValidatorRow, ValidatorSet};
 use staking::chain::{self, ChainError, Funds, OperatorTerms};
 use types::{Address, NetworkRules, OperatorId};

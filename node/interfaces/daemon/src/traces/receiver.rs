@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use common::{SafeUrl, Secrets, http};
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,
 };
+use parking_lot::Mutex;
 use prost::Message;
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderValue};

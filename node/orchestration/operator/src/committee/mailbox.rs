@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use duty::{BufferQuotas, Input, Quota};
 use journal::StartCause;
+use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use types::{Round, SignedSsvMessage, Slot};

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{CommitteeId, Slot};
 
 use crate::committee::{CommitteeEvent, Context, Mailbox, spawn};

@@ -15,8 +15,8 @@
 
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 

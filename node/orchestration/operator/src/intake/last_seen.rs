@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
 /// Maximum age, in slots, of a message that counts as evidence that its signer is online. An older message

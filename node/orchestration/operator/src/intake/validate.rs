@@ -1,8 +1,9 @@
 //! Validates a gossip message: applies the rules, verifies the signatures and records it as seen. Shared by
 //! the node and its benchmark.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use qbft::{CommitteeKeys, SignatureVerifier};
 use types::{CommitteeId, OperatorId, Slot};
 use validation::{Candidate, Context, Inbound, Refusal, SeenState};
@@ -34,7 +35,7 @@ pub fn validate_gossip(
     now: Slot,
 ) -> Result<Candidate, Refusal> {
     let examined = context.examine(inbound)?;
-    let candidate = examined.judge(&lock(seen))?;
+    let candidate = examined.judge(&seen.lock())?;
     let keys = keys.keys_of(candidate.committee, &candidate.message.operator_ids)?;
     let mut checks = candidate.signature_checks();
     if !checks.all(|check| keys.verify(check.signer, &check.digest, check.signature)) {
@@ -43,11 +44,6 @@ pub fn validate_gossip(
     drop(checks);
     // `commit` checks for duplicates again, because another thread may have accepted a conflicting message
     // while we verified the signatures.
-    lock(seen).commit(&candidate.update, now)?;
+    seen.lock().commit(&candidate.update, now)?;
     Ok(candidate)
-}
-
-/// Locks the record of seen messages, even if the mutex is poisoned.
-fn lock(seen: &Mutex<SeenState>) -> MutexGuard<'_, SeenState> {
-    seen.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
 use network::{IDONTWANT_FROM, InboundMessage, NetworkHandle, PeerId, Urgency, Verdict};
+use parking_lot::Mutex;
 use types::timings::Timings;
 use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};

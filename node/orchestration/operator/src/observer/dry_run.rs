@@ -15,11 +15,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use beacon::BeaconNodes;
-use common::sync::Mutex;
 use duty::FailureReason;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use journal::DutyRole;
+use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, watch};
 use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Thresholds, ValidatorIndex};
 use validation::Candidate;

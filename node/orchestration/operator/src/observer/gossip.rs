@@ -1,10 +1,11 @@
 //! An observer's handling of gossip: it validates each message like an operator's node, then records its
 //! signers and arrival time.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use network::{InboundMessage, NetworkHandle, Verdict};
+use parking_lot::Mutex;
 use types::{MessageId, RunnerRole};
 use validation::SeenState;
 

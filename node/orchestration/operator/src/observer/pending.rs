@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use beacon::BeaconNodes;
-use common::sync::Mutex;
 use journal::{DutyRole, StartCause};
+use parking_lot::Mutex;
 use types::{
     BeaconRole, ChainRules, CommitteeId, Epoch, OperatorId, PartialSignatureType, PublicKeyBytes, RunnerRole,
     Slot, ValidatorIndex,

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use common::sync::Mutex;
 use health::committee::{Committee, Committees, Health, State};
+use parking_lot::Mutex;
 use types::{Address, CommitteeId, NetworkRules, Slot};
 
 use crate::ledger::Ledger;

@@ -27,10 +27,10 @@
 //! **Bound**: one entry for each of our validators, and for those that left in the last [`KEPT_EPOCHS`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
-use common::sync::Mutex;
 use duty::runner::Signable;
+use parking_lot::{Mutex, MutexGuard};
 use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 

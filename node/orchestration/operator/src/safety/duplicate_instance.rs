@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use types::rules::{ChainRules, Opening};
 use types::{

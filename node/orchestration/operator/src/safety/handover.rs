@@ -18,7 +18,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use registry::{Move, RegistryStatus};
 use tokio::sync::watch;
 use types::rules::NetworkRules;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
 use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 

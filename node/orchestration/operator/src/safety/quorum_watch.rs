@@ -14,8 +14,8 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use common::sync::Mutex;
 use health::committee::{Evidence, Health, State};
+use parking_lot::Mutex;
 use types::{CommitteeId, OperatorId, PartialSignatureType, RunnerRole, Slot, Thresholds};
 use validation::{Candidate, Content};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{Address, Slot};
 
 use crate::state::directory::RegistrySnapshot;

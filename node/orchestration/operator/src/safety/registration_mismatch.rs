@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;

@@ -10,9 +10,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::sync::Mutex;
 use duty::FailureReason;
 use journal::Party;
+use parking_lot::Mutex;
 use types::{CommitteeId, OperatorId, Slot};
 
 use crate::safety::slowness::SlowDependency;

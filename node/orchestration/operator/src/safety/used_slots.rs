@@ -5,9 +5,9 @@
 //! contradict its earlier messages, and would mistake a replay of them for a duplicate instance. See
 //! `decisions/0081-used-slots.md`.
 
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use types::{ChainRules, Slot};
 
 use crate::safety::clock_check::{BeaconTimes, REACH_EPOCHS, clock_corrected_slot};

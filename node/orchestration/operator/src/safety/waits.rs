@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Number of finished calls whose start and end times a [`CallTimer`] keeps. This exceeds the number of calls

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::fmt;
 
 use beacon::{Validator, ValidatorStatus};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use registry::ShareFault;
 use types::{CommitteeId, Epoch, PublicKeyBytes, ValidatorIndex};
 

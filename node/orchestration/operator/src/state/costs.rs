@@ -4,10 +4,9 @@
 //! that had work in it.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::MutexGuard;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use types::{Address, CommitteeId, MessageId, Slot};
 
 use crate::state::directory::RegistrySnapshot;

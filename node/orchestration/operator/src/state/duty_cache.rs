@@ -7,11 +7,11 @@
 //! **Bound**: three epochs and two sync committee periods.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use beacon::{
     AttesterDuties, AttesterDuty, Head, ProposerDuties, ProposerDuty, PtcDuties, PtcDuty, SyncDuty,
 };
+use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
 use crate::state::directory::RegistrySnapshot;
@@ -347,12 +347,12 @@ impl DutyCache {
 
     /// Locks the cached duties for reading.
     fn read(&self) -> RwLockReadGuard<'_, CachedDuties> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner)
+        self.0.read()
     }
 
     /// Locks the cached duties for writing.
     fn write(&self) -> RwLockWriteGuard<'_, CachedDuties> {
-        self.0.write().unwrap_or_else(PoisonError::into_inner)
+        self.0.write()
     }
 }
 

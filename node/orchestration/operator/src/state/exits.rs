@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use registry::ExitRequest;
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::{self, error::RecvError};

@@ -7,8 +7,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use common::sync::Mutex;
 use journal::DutyRecord;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;

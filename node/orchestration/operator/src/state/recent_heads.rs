@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::{Root, Slot};
 
 /// The number of heads kept: two epochs on the public networks.

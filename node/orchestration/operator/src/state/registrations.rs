@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::beacon::{SignedValidatorRegistration, ValidatorRegistration};
 use types::{PublicKeyBytes, Slot};
 

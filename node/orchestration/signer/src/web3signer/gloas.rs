@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use reqwest::StatusCode;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{BeaconFork, ChainRules, PublicKeyBytes, Root};

@@ -1,8 +1,8 @@
 //! A signing root hashed to the curve, computed once and shared by signing and verification.
 
 use super::DST;
+use parking_lot::Mutex;
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use types::Root;
 
 /// Size of the cache, in roots. A slot has few roots that many validators sign, and each is verified just
@@ -28,10 +28,10 @@ impl HashedRoot {
 
     /// As [`Self::new`], through a small cache of the last roots.
     pub fn shared(root: Root) -> Self {
-        let known = lock_cache().iter().find(|known| known.root == root).copied();
+        let known = CACHE.lock().iter().find(|known| known.root == root).copied();
         known.unwrap_or_else(|| {
             let made = Self::new(root);
-            let mut cache = lock_cache();
+            let mut cache = CACHE.lock();
             cache.truncate(CACHED_ROOTS.saturating_sub(1));
             cache.push_front(made);
             made
@@ -46,10 +46,6 @@ impl HashedRoot {
     pub(super) fn point(&self) -> &blst::blst_p2_affine {
         &self.point
     }
-}
-
-fn lock_cache() -> MutexGuard<'static, VecDeque<HashedRoot>> {
-    CACHE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl std::fmt::Debug for HashedRoot {

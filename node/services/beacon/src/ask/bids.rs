@@ -1,6 +1,6 @@
 //! Remembers each produced block's builder, which the publishing beacon node must be told.
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use reqwest::header::HeaderValue;
 use std::collections::VecDeque;
 use types::Root;

@@ -5,8 +5,8 @@
 //! cached. The newest [`KEPT`] fetches are cached (one per slot from Electra on, up to 64 before).
 
 use crate::http::error::{BeaconError, NodeName};
-use common::sync::Mutex;
 use futures::future::{BoxFuture, FutureExt, Shared};
+use parking_lot::Mutex;
 use std::collections::VecDeque;
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Slot};

@@ -10,7 +10,7 @@ use crate::http::error::{ChainError, NodeName};
 use crate::http::event::NodeId;
 use crate::node::chain::ReportedChain;
 use crate::node::forks;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::watch;

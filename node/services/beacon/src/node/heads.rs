@@ -4,7 +4,7 @@ use crate::http::error::CallError;
 use crate::http::json::read_json;
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use serde::Deserialize;
 use std::collections::VecDeque;
 use std::fmt::Display;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::timings::Timings;
 
 const MAX_KINDS: usize = 128;

@@ -14,7 +14,7 @@ use crate::node::settings::{Settings, build_nodes};
 use crate::node::status::why_left_out;
 use crate::node::supervise::{Supervision, supervise};
 use crate::node::timekeeper::watch_clock;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;

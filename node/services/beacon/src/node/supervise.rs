@@ -29,7 +29,7 @@ use crate::node::slashing_stream::BLOCK_SLASHINGS;
 use crate::node::state;
 use crate::node::verdicts::Verdicts;
 use common::Backoff;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, broadcast, watch};
 use tokio::time::{Instant, sleep};

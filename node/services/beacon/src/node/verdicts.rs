@@ -4,7 +4,7 @@
 //! or discarded it as invalid, so its sync report alone changes nothing here.
 
 use crate::http::event::NodeId;
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use std::collections::VecDeque;
 use tokio::sync::watch;
 use types::{Root, Slot};

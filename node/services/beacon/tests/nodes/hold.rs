@@ -55,7 +55,7 @@ async fn the_node_that_told_of_the_block_is_the_only_one_asked() {
 async fn the_other_is_asked_when_the_first_fails_or_is_silent() {
     for (answer, delay_millis) in [(Answer::Json(500, "{}".into()), 3_600_000), (Answer::Never, 20)] {
         let ([first, second], nodes, _events) = first_has_told(|settings| {
-            settings.budgets.data.hedge_delay = Duration::from_millis(delay_millis)
+            settings.budgets.data.hedge_delay = Duration::from_millis(delay_millis);
         })
         .await;
         first.on(PATH_DATA, answer);

@@ -7,10 +7,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::Limits;
-use crate::sync::Mutex;
 
 /// The key for per-address limits: the IPv4 address, or IPv6's /64.
 #[must_use]

@@ -7,9 +7,8 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use reqwest::{Client, RequestBuilder, Response};
-
-use crate::sync::Mutex;
 
 /// The least time between two replacements, so that a burst of failures is not a burst of handshakes.
 const REDIAL_EVERY: Duration = Duration::from_secs(1);

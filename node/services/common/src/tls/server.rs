@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -16,7 +17,6 @@ use rustls::{Error, ServerConfig};
 
 use super::{expiry, read_pem, unusable};
 use crate::Unusable;
-use crate::sync::Mutex;
 
 /// Poll interval for the files.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -8,9 +8,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use common::time::{unix_millis, unix_seconds};
 use health::{Cause, Report};
+use parking_lot::Mutex;
 use types::OperatorId;
 
 use crate::event::{Stored, rfc3339};

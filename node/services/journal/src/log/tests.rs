@@ -58,7 +58,7 @@ fn tidy(log: &DutyLog, now: u64) {
 fn an_end_is_told_once_however_often_and_wherever_its_record_changes() {
     let (dir, told) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
     let noted = Arc::clone(&told);
-    let listener = move |record: &DutyRecord| noted.lock().unwrap().push(record.slot.get());
+    let listener = move |record: &DutyRecord| noted.lock().push(record.slot.get());
     let log = DutyLog::new(journal(dir.path())).telling_ends(Arc::new(listener));
     let changed = |warning: &str| DutyRecord { warnings: vec![warning.to_owned()], ..submitted(7) };
     log.write(&[record(7, 1), submitted(8), record(9, 1)]).unwrap();
@@ -68,7 +68,7 @@ fn an_end_is_told_once_however_often_and_wherever_its_record_changes() {
     assert_eq!(in_table(&log), [9]);
     log.write(&[changed("not_included")]).unwrap();
     log.close_open(|record| record.outcome = Outcome::Failed).unwrap();
-    assert_eq!(*told.lock().unwrap(), [8, 7, 9]);
+    assert_eq!(*told.lock(), [8, 7, 9]);
 }
 
 /// The slots of the rows that a start reads.
@@ -240,7 +240,7 @@ struct Counting(Arc<JournalDb>, Mutex<Vec<usize>>);
 
 impl Committer for Counting {
     fn commit(&self, batch: Batch<JournalTable>, _: &[&DutyRecord]) -> Result<(), LogError> {
-        self.1.lock().unwrap().push(batch.len());
+        self.1.lock().push(batch.len());
         Ok(self.0.commit(batch).map(drop)?)
     }
 }
@@ -254,7 +254,7 @@ fn a_backlog_is_many_commits_and_so_is_what_a_restart_ends() {
     log.write(&backlog).unwrap();
     assert_eq!(log.of_slot(Slot(7)).unwrap(), backlog);
     assert_eq!(log.close_open(|record| record.outcome = Outcome::Failed).unwrap(), 1_100);
-    assert_eq!(*commits.1.lock().unwrap(), [512, 512, 76, 512, 512, 76]);
+    assert_eq!(*commits.1.lock(), [512, 512, 76, 512, 512, 76]);
 }
 
 #[test]

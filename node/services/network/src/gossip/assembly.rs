@@ -6,10 +6,10 @@
 //! the time that this RPC takes.
 
 use std::collections::HashMap;
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::time::Instant;
 
-use common::sync::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 use super::wire::{self, Malformed};
 

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use execution::BlockRef;
+use parking_lot::Mutex;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 use url::Url;
 

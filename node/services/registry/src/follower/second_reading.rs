@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
 use execution::BlockRef;
 use execution::Clients;
 use execution::reading::ReadError;
 use execution::{CallError, Client, Header};
+use parking_lot::Mutex;
 use types::PublicKeyBytes;
 use types::rules::NetworkRules;
 

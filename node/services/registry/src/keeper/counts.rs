@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::Root;
 use types::timings::Timings;
 

@@ -9,11 +9,11 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use common::sync::Mutex;
 use contracts_abi::RegistryEvent;
 use crypto::bls::{self, PublicKey, Signature, SignedBy};
 use crypto::owner_nonce;
 use keyshares::SHARES_PREFIX_LEN;
+use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
 use types::{Address, PublicKeyBytes, Root, SignatureBytes};
 

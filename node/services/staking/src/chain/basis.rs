@@ -13,10 +13,10 @@ use std::sync::Arc;
 use alloy_primitives::Address;
 use api_client::checkpoints::Sources;
 use checkpoint::{CheckpointError, ClusterRow, Operator, Reader, Registration, Row};
-use common::sync::Mutex;
 use contracts_abi::{RegistryEvent, topic};
 use execution::{BlockRef, ContractLog, Query};
 use keyshares::nonce;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use types::{OperatorId, PublicKeyBytes};
 

@@ -17,9 +17,9 @@ use std::fs::{self, File};
 use std::marker::PhantomData;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use migrations::{Lineage, Row, Table};
+use parking_lot::{Mutex, MutexGuard};
 use redb::StorageBackend;
 use redb::backends::FileBackend;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
@@ -280,9 +280,9 @@ impl<T: Table> RedbFile<T> {
         self.state.head().schema
     }
 
-    /// Takes the write lock. Poisoning is ignored: panics are caught inside the lock.
+    /// Takes the write lock.
     fn write_lock(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writing.lock()
     }
 
     /// Overwrites a row, bypassing checksum and totals, to simulate damage.

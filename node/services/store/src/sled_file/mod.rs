@@ -21,14 +21,15 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 #[cfg(any(test, feature = "faulty-disk"))]
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use migrations::{DatabaseFile, JournalTable, Lineage, Row, Rows, RowsError, Table};
+use parking_lot::{Mutex, MutexGuard};
 
 use self::recovery::RecoveryThread;
 use crate::batch::{Batch, Changes};
@@ -94,17 +95,17 @@ impl Shared {
         })
     }
 
-    /// Takes the write lock. Poisoning is ignored: panics are caught inside the lock.
+    /// Takes the write lock.
     fn write_lock(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writing.lock()
     }
 
     fn undo(&self) -> Arc<Changes> {
-        Arc::clone(&self.undo.lock().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.undo.lock())
     }
 
     fn set_undo(&self, undo: Changes) {
-        *self.undo.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(undo);
+        *self.undo.lock() = Arc::new(undo);
     }
 }
 

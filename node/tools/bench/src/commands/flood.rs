@@ -13,8 +13,8 @@
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
 use std::io::Write;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -27,6 +27,7 @@ use bench::steal::steal_ticks;
 use bench::verdict::Verdict;
 use network::EVENT_QUEUE;
 use operator::{CryptoPool, ExceededLimit, MessageHandler, ValidationQueues, validate_gossip};
+use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use types::{CommitteeId, MessageId, Slot, SubnetId};
 use validation::{Context, Inbound, PeerKey, Refusal, SeenState, Topic};
@@ -310,7 +311,7 @@ struct Tally {
 
 impl Tally {
     fn note(&self, outcome: &str) {
-        let mut outcomes = self.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut outcomes = self.outcomes.lock();
         if let Some(count) = outcomes.get_mut(outcome) {
             *count += 1;
         } else {
@@ -351,7 +352,7 @@ impl MessageHandler for Judge {
         if accepted.is_ok() {
             let latency = delivery.due.elapsed().as_secs_f64() * 1e6;
             let latencies = if delivery.is_duty { &self.tally.latencies } else { &self.tally.relayed };
-            latencies.lock().unwrap_or_else(PoisonError::into_inner).push(latency);
+            latencies.lock().push(latency);
         }
         self.tally.note(accepted.err().map_or("accepted", Refusal::name));
     }
@@ -377,11 +378,11 @@ struct Results {
 impl Results {
     fn of(tally: &Tally) -> Self {
         let [latencies, relayed] = [&tally.latencies, &tally.relayed].map(|latencies| {
-            let mut latencies = latencies.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let mut latencies = latencies.lock().clone();
             latencies.sort_by(f64::total_cmp);
             latencies
         });
-        let outcomes = tally.outcomes.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let outcomes = tally.outcomes.lock().clone();
         Self { latencies, relayed, outcomes }
     }
 

@@ -9,7 +9,6 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::sync::Mutex;
 
 use anyhow::{Context as _, Result, ensure};
 use bench::goals;
@@ -21,6 +20,7 @@ use bench::memory::resident_kib;
 use bench::verdict::Verdict;
 use crypto::rsa::OperatorPublicKey;
 use operator::validate_gossip;
+use parking_lot::Mutex;
 use types::{Decode, SignedSsvMessage, Slot};
 use validation::{Context, PeerKey, SeenState};
 

@@ -1,9 +1,10 @@
 //! The journal of duties in memory. It outlives the crashes of its host.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 pub use ::journal::*;
+use parking_lot::{Mutex, MutexGuard};
 use types::{Slot, ValidatorIndex};
 
 type Records = BTreeMap<(Slot, ValidatorIndex, DutyRole), Box<DutyRecord>>;
@@ -40,6 +41,6 @@ impl DutyLog {
     }
 
     fn records(&self) -> MutexGuard<'_, Records> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

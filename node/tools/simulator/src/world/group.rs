@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use types::Epoch;
 
 use super::{World, now_ms, with};
@@ -117,7 +118,7 @@ struct Known {
 
 impl Member {
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Anything but a confirmed write ends the term.

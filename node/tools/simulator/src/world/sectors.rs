@@ -1,8 +1,9 @@
 //! A block device for redb. When the power fails, any of the sectors written since the last sync may be missing.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use store::StorageBackend;
 
 use crate::dice::Dice;
@@ -39,7 +40,7 @@ impl Device {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

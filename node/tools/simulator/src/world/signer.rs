@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use types::{ByteList, PublicKeyBytes, RsaSignature, SignatureBytes, Slot, SsvMessage};
 
 use super::disk::{Disk, Owner};
@@ -93,7 +94,7 @@ struct Wanted {
 
 impl Client {
     fn shares(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Wanted>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Whether the signer answers, and its history takes writes.

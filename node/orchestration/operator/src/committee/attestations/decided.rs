@@ -12,8 +12,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use common::sync::Mutex;
 use duty::{SignRequest, SigningObject, SigningTask};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;

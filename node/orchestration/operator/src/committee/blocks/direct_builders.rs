@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use beacon::{BeaconNodes, BuilderConfig, BuilderEntry, BuilderPreferences};
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 use types::{Slot, ValidatorIndex};
 

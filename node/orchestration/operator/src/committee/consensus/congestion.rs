@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use common::sync::Mutex;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::rules::RoundEnd;
 use types::{Decode, MsgType, QbftMessage, QbftMessageType, Round, RunnerRole};

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use common::sync::Mutex;
 use duty::Warning;
 use journal::Party;
 use network::{PublishError, Topic};
+use parking_lot::Mutex;
 use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::{Context, DutyId, DutyRun};

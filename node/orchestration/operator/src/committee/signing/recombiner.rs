@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use common::sync::Mutex;
 use crypto::threshold::CoefficientCache;
 use duty::{CommitteeKeys, RecombineResult, RecombineTask, recombine_with_keys};
+use parking_lot::Mutex;
 use types::CommitteeId;
 
 use crate::batching::batcher::Batcher;

@@ -50,7 +50,7 @@ fn intake(world: &World) -> GossipProcessor {
         duty_cache: Arc::new(DutyCache::default()),
         registry_view: Arc::new(arc_swap::ArcSwap::from_pointee(registry_view)),
         routes: Arc::new(routes),
-        seen: Arc::new(std::sync::Mutex::new(SeenState::new(8))),
+        seen: Arc::new(parking_lot::Mutex::new(SeenState::new(8))),
         verdicts: VerdictCounters::default(),
     }
 }

@@ -145,9 +145,9 @@ fn a_signature_that_does_not_hold_is_rejected_and_leaves_no_trace() {
     for (signers, wrong, right) in [(&one[..], vec![1], vec![0]), (&two, vec![0, 1, 2], vec![0, 1, 3])] {
         let refused = world.validate_signed(&world.message(commit(), signers, &wrong));
         assert_eq!(refused, Err(Refusal::SignatureVerification));
-        assert!(world.seen.lock().unwrap().is_empty());
+        assert!(world.seen.lock().is_empty());
         assert_eq!(world.validate_signed(&world.message(commit(), signers, &right)), Ok(()));
-        *world.seen.lock().unwrap() = SeenState::new(32);
+        *world.seen.lock() = SeenState::new(32);
     }
     assert_eq!(
         gossip_verdict(Refusal::SignatureVerification, Some(world.id())),

@@ -66,7 +66,7 @@ impl DryRunTask {
             head = wait_for_head(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
             _ = clock.try_sleep_until(due) => None,
         };
-        let (said, began) = (common::sync::Mutex::new(None), Instant::now());
+        let (said, began) = (parking_lot::Mutex::new(None), Instant::now());
         let note = |failure: &str| *said.lock() = Some(failure.to_owned());
         let deadline = start.saturating_add(length).saturating_add(length / GRACE_SLOT_DIVISOR);
         let left = deadline.saturating_sub(unix_millis());

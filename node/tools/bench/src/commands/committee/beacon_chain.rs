@@ -4,10 +4,10 @@
 //! submitted, and everybody else's.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use alloy_primitives::{U256, keccak256};
 use anyhow::{Context, Result};
+use parking_lot::{Mutex, MutexGuard};
 use types::beacon::block::body::BlindedBodyElectra;
 use types::beacon::block::contents::{BeaconBlock, SignedBeaconBlock};
 use types::beacon::block::operations::{Eth1Data, ExecutionRequests, SyncAggregate};
@@ -78,7 +78,7 @@ impl BeaconChain {
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 
     /// The seat of the validator with this number in the cluster: as many in each slot of an epoch, spread

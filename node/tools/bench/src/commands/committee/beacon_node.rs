@@ -2,10 +2,11 @@
 //! when.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::{Value, json};
 use test_support::beacon_node::{self as mock, Answer, FakeNode, Seen};
 use types::{Encode, PublicKeyBytes, Root, Slot, TreeHash};
@@ -93,8 +94,8 @@ impl World {
         Arc::new(Self { chain, records: Mutex::default(), nodes: Mutex::default() })
     }
 
-    pub fn records(&self) -> std::sync::MutexGuard<'_, Records> {
-        self.records.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn records(&self) -> MutexGuard<'_, Records> {
+        self.records.lock()
     }
 
     /// Adds a block in every slot, for ever.
@@ -107,7 +108,7 @@ impl World {
                 tokio::time::sleep(block).await;
                 let root = self.chain.propose(slot)?;
                 self.records().announced.insert(slot, Instant::now());
-                for node in self.nodes.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+                for node in self.nodes.lock().iter() {
                     node.offer_event(&head_event(slot, root));
                 }
             }
@@ -150,7 +151,7 @@ impl World {
             };
             node.on(path, Answer::By(Arc::new(answer)));
         }
-        self.nodes.lock().unwrap_or_else(PoisonError::into_inner).push(node.clone());
+        self.nodes.lock().push(node.clone());
         Ok(node.url.parse()?)
     }
 }

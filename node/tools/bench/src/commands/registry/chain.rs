@@ -4,10 +4,10 @@
 use alloy_primitives::{Bloom, BloomInput, U256, hex, keccak256};
 use anyhow::Result;
 use contracts_abi::{Cluster, RegistryEvent};
+use parking_lot::RwLock;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{PoisonError, RwLock};
 use test_support::execution::abi;
 use types::receipts::{self, Receipt};
 use types::{Address, PublicKeyBytes, Root};
@@ -114,7 +114,7 @@ impl Chain {
 
     /// Puts logs into the blocks from the next one on.
     pub fn add_each(&self, blocks: Vec<Vec<Log>>) {
-        let mut events = self.events.write().unwrap_or_else(PoisonError::into_inner);
+        let mut events = self.events.write();
         for (number, logs) in (self.head().saturating_add(1)..).zip(blocks) {
             events.entry(number).or_default().extend(logs);
         }
@@ -129,7 +129,7 @@ impl Chain {
             return "null".to_owned();
         }
         let mut bloom = if self.is_full(number) { self.foreign_bloom } else { Bloom::ZERO };
-        let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
+        let events = self.events.read();
         let own = events.get(&number).into_iter().flatten();
         own.for_each(|log| bloom.accrue_raw_log(log.address, &log.topics));
         let (hash, parent) = (hash(number), hash(number.saturating_sub(1)));
@@ -145,7 +145,7 @@ impl Chain {
 
     /// The contract's logs of these blocks, separated by commas.
     pub fn logs(&self, numbers: RangeInclusive<u64>) -> String {
-        let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
+        let events = self.events.read();
         let numbers = *numbers.start()..=(*numbers.end()).min(self.head());
         if numbers.is_empty() {
             return String::new();
@@ -158,7 +158,7 @@ impl Chain {
 
     /// Those of them whose topics are wanted.
     pub fn logs_with(&self, numbers: RangeInclusive<u64>, is_wanted: impl Fn(&[Root]) -> bool) -> String {
-        let (events, head) = (self.events.read().unwrap_or_else(PoisonError::into_inner), self.head());
+        let (events, head) = (self.events.read(), self.head());
         let mut found = Vec::new();
         for (number, logs) in events.iter().filter(|(number, _)| numbers.contains(number) && **number <= head)
         {
@@ -172,7 +172,7 @@ impl Chain {
 
     /// Every log of a block.
     pub fn all_logs(&self, number: u64) -> String {
-        let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
+        let events = self.events.read();
         let own = events.get(&number).into_iter().flatten();
         let others = self.foreign_logs.iter().filter(|_| self.is_full(number));
         self.logs_json(number, own.chain(others)).join(",")
@@ -181,7 +181,7 @@ impl Chain {
     /// The same as receipts: the contract's logs are of the first transaction, and each other transaction has
     /// three.
     pub fn receipts(&self, number: u64) -> Vec<Receipt> {
-        let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
+        let events = self.events.read();
         let others = self.foreign_logs.chunks(3).filter(|_| self.is_full(number));
         let log = |log: &Log| receipts::Log {
             address: log.address,
