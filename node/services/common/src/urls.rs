@@ -8,9 +8,8 @@ use percent_encoding::percent_decode_str;
 use url::Url;
 use zeroize::Zeroizing;
 
-/// The cause and remedy for a URL that [`has_at_after_host`].
-pub const AT_AFTER_HOST: &str =
-    "has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
+const AT_AFTER_HOST: &str = "an address has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
+const CUT_LOGIN: &str = "a separator seems to stand in a login: percent-encode , ; and spaces in it, and begin each address with its scheme";
 
 /// Gives a bare `host:port` the scheme `http://`.
 #[must_use]
@@ -22,11 +21,15 @@ pub fn with_scheme(text: &str) -> String {
 }
 
 /// Whether what reads as `host:port` may be a user and the start of a password, as in `me:12/ab@host`.
-#[must_use]
-pub fn has_at_after_host(text: &str) -> bool {
+fn has_at_after_host(text: &str) -> bool {
     let rest = text.split_once("://").map_or(text, |(_, rest)| rest);
     rest.split_once(['/', '?', '#', '\\'])
         .is_some_and(|(host, path)| host.contains(':') && path.contains('@'))
+}
+
+/// Whether a later piece of a list may be the rest of a login, as `ab@host` is in `me:12,ab@host`.
+fn is_rest_of_login(piece: &str) -> bool {
+    piece.split_once('@').is_some_and(|(login, _)| !login.contains(':'))
 }
 
 /// Percent-decodes `text`. `None` if the result is not UTF-8, which means that each `%` is literal.
@@ -45,18 +48,27 @@ pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
 }
 
 /// Splits a list of URLs. The Go node separates them by `;`, other programs by commas or spaces.
-#[must_use]
-pub fn split(text: &str) -> Vec<&str> {
+///
+/// # Errors
+/// A part of a password could be taken for a host. The error does not quote it.
+pub fn split(text: &str) -> Result<Vec<&str>, &'static str> {
     let is_separator = |letter: char| matches!(letter, ';' | ',') || letter.is_whitespace();
-    text.split(is_separator).filter(|url| !url.is_empty()).collect()
+    let pieces: Vec<_> = text.split(is_separator).filter(|url| !url.is_empty()).collect();
+    if pieces.iter().copied().any(has_at_after_host) {
+        Err(AT_AFTER_HOST)
+    } else if pieces.iter().copied().skip(1).any(is_rest_of_login) {
+        Err(CUT_LOGIN)
+    } else {
+        Ok(pieces)
+    }
 }
 
 /// Like [`split`], but a text with a piece that is no URL stays whole. For hiding secrets: such a piece may
 /// be the rest of a password or of a webhook's path.
 #[must_use]
 pub fn split_if_list(text: &str) -> Vec<&str> {
-    let pieces = split(text);
-    if pieces.iter().all(|piece| with_scheme(piece).contains("://")) { pieces } else { vec![text] }
+    let are_urls = |pieces: &Vec<&str>| pieces.iter().all(|piece| with_scheme(piece).contains("://"));
+    split(text).ok().filter(are_urls).unwrap_or_else(|| vec![text])
 }
 
 /// Normalises a setting's single URL.
@@ -64,9 +76,8 @@ pub fn split_if_list(text: &str) -> Vec<&str> {
 /// # Errors
 /// It holds several, or its host is uncertain. The error does not quote it.
 pub fn only(text: &str) -> Result<String, &'static str> {
-    match split(text).as_slice() {
+    match split(text)?.as_slice() {
         [] => Ok(String::new()),
-        [one] if has_at_after_host(one) => Err(AT_AFTER_HOST),
         [one] => Ok(with_scheme(one)),
         _ => Err("there are several addresses: give one, and percent-encode , ; and spaces in it"),
     }
@@ -91,11 +102,11 @@ mod tests {
         for separator in [";", "; ", ",", " ", ";;", "\r\n"] {
             for list in [["https://a/key", "ws://b"], ["a:1", "u:p@b:2"], ["http://a", "http://me:word@b"]] {
                 let text = format!("{}{separator}", list.join(separator));
-                assert_eq!(split(&text), list);
+                assert_eq!(split(&text).unwrap(), list);
                 assert_eq!(split_if_list(&text), list);
             }
         }
-        assert!(split(" ; ").is_empty() && only("a:1;b:2").is_err());
+        assert!(split(" ; ").unwrap().is_empty() && only("a:1;b:2").is_err());
         assert_eq!(only("a:1;").as_deref(), Ok("http://a:1"));
     }
 
@@ -120,8 +131,8 @@ mod tests {
 
     #[test]
     fn a_password_that_is_not_encoded_is_refused_with_the_remedy_and_hidden_whole() {
-        for password in ["a/b", "/a", "a?b", "12#b", "a\\b", "p@ss/b", "a;b,c", "a b"] {
-            let text = format!("http://me:{password}@node");
+        for password in ["a/b", "/a", "a?b", "12#b", "a\\b", "p@ss/b", "a;b,c", "a b", "12,b", "a@b;c"] {
+            let text = format!("http://me:{password}@node:1");
             assert!(only(&text).unwrap_err().contains("percent-encode"), "{password}");
             assert_eq!(split_if_list(&text), [text.as_str()]);
         }

@@ -39,7 +39,7 @@ impl TryFrom<Value> for BuilderSection {
                 .map_err(|_| "only public_keys takes a list")
         };
         let url = text("url")?.ok_or("url is required")?.trim().to_owned();
-        if urls::split(&url).len() > 1 {
+        if urls::split(&url)?.len() > 1 {
             return Err(
                 "url has several addresses: give each builder an entry, or percent-encode , ; and spaces",
             );
@@ -104,7 +104,7 @@ pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     let entries = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
     let apart = |entry: Value| {
         let ValueKind::String(text) = &entry.kind else { return vec![entry] };
-        urls::split(text).into_iter().map(Value::from).collect()
+        urls::split_if_list(text).into_iter().map(Value::from).collect()
     };
     let entries: Vec<Value> = entries.into_iter().flat_map(apart).collect();
     if entries.len() > DirectBuilder::MOST {

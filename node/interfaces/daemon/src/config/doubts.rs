@@ -1,8 +1,6 @@
 //! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
 //! start.
 
-use common::urls;
-
 use super::NodeConfig;
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
@@ -75,8 +73,6 @@ fn url_warning(url: &str) -> Option<&'static str> {
     // A password may hold a `$`, but hardly begins with one.
     if has_placeholder(place) || login.contains("${") || login.contains(":$") && has_placeholder(login) {
         Some(PLACEHOLDER)
-    } else if urls::has_at_after_host(url) {
-        Some(urls::AT_AFTER_HOST)
     } else if place.contains(is_stray) || place.contains('\\') {
         Some("has a quote, a backslash or an invisible character: type it again")
     } else if url::Url::parse(url).is_ok_and(|url| url.scheme() == "http" && url.port() == Some(443)) {

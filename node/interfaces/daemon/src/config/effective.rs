@@ -274,28 +274,31 @@ fn read_scalar(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {
 fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
     let given = value.clone().into_array().unwrap_or_else(|_| vec![value.clone()]);
     let texts: Result<Vec<_>, _> = given.into_iter().map(Value::into_string).collect();
-    let parts = |text: &String| {
-        let separators: &[char] = match kind {
-            Kind::Urls(_) => return urls::split(text).into_iter().map(str::to_owned).collect(),
-            // File names may hold any character.
-            Kind::Sources if text.contains("://") => {
-                return urls::split(text).into_iter().map(str::to_owned).collect();
-            }
-            Kind::Observed(Observed::Clusters | Observed::Committees) => &[';', '\n'],
-            Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ',', ' ', '\t', '\n'],
-            Kind::Sources
-            | Kind::Text
-            | Kind::Word(_)
-            | Kind::Path
-            | Kind::Number(..)
-            | Kind::Ip
-            | Kind::Host
-            | Kind::Builders
-            | Kind::OwnerRules => &[],
-        };
-        text.split(separators).filter(|item| !item.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>()
+    let mut items = Vec::new();
+    for text in texts.map_err(|_| Fault::NotAList)? {
+        items.extend(parts(kind, &text)?.into_iter().map(str::to_owned));
+    }
+    Ok(items)
+}
+
+fn parts(kind: Kind, text: &str) -> Result<Vec<&str>, Fault> {
+    let separators: &[char] = match kind {
+        Kind::Urls(_) => return urls::split(text).map_err(Fault::Urls),
+        // File names may hold any character.
+        Kind::Sources if text.contains("://") => return urls::split(text).map_err(Fault::Urls),
+        Kind::Observed(Observed::Clusters | Observed::Committees) => &[';', '\n'],
+        Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ',', ' ', '\t', '\n'],
+        Kind::Sources
+        | Kind::Text
+        | Kind::Word(_)
+        | Kind::Path
+        | Kind::Number(..)
+        | Kind::Ip
+        | Kind::Host
+        | Kind::Builders
+        | Kind::OwnerRules => &[],
     };
-    Ok(texts.map_err(|_| Fault::NotAList)?.iter().flat_map(parts).collect())
+    Ok(text.split(separators).filter(|item| !item.trim().is_empty()).collect())
 }
 
 /// Parses a list into display text and values.

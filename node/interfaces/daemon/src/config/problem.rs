@@ -69,6 +69,8 @@ pub(super) enum Fault {
     /// The URL is not quoted: it may hold a password.
     #[error("[{position}] must be a URL that starts with {}://{hint}", .schemes.join(":// or "))]
     Url { position: usize, schemes: &'static [&'static str], hint: &'static str },
+    #[error("cannot be used: {0}")]
+    Urls(&'static str),
     #[error("[{position}] cannot be used: {why}")]
     Source { position: usize, why: &'static str },
     #[error("[{position}] cannot be used: {why}")]

@@ -172,7 +172,7 @@ impl Entry {
 
     /// Errors omit the URL: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
-        ensure!(!urls::has_at_after_host(&self.url), "url {}", urls::AT_AFTER_HOST);
+        urls::split(&self.url).map_err(anyhow::Error::msg)?;
         Url::parse(&urls::with_scheme(&self.url)).context("invalid url: expected SCHEME://HOST")
     }
 
@@ -180,7 +180,7 @@ impl Entry {
     fn nats_url(&self) -> anyhow::Result<Url> {
         let scheme = if self.url.contains("://") { "" } else { "nats://" };
         let text = format!("{scheme}{}", self.url.trim());
-        let [url] = urls::split(&text)[..] else {
+        let [url] = urls::split(&text).map_err(anyhow::Error::msg)?[..] else {
             bail!("url has several servers: give one, or a name that resolves to all of them");
         };
         let url = Url::parse(url).context("invalid url: expected SCHEME://HOST")?;

@@ -85,7 +85,9 @@ pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     let mut settings = Table::new();
     for (flag, key, default) in SETTINGS {
         match value(flag)?.or(default) {
-            Some(urls) if key.ends_with(".urls") => set(&mut settings, key, common::urls::split(urls)),
+            Some(urls) if key.ends_with(".urls") => {
+                set(&mut settings, key, common::urls::split_if_list(urls))
+            }
             Some(value) => set(&mut settings, key, value),
             None => {}
         }

@@ -19,6 +19,7 @@ use daemon::logging;
 use staking::chain::accounts::Accounts;
 use types::OperatorId;
 
+use crate::exit::usage;
 use crate::output::Output;
 
 /// `capstan dkg operator`
@@ -72,8 +73,9 @@ pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
     let network = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
     let chain = network.as_ref().and_then(|rules| chain_of(&rules.name));
     let operator = Operator::new(args.id, Signer::new(key, version(&args.protocol_version)?), chain);
-    let urls = args.execution_url.iter().flat_map(|text| common::urls::split(text)).map(str::to_owned);
-    let accounts = Accounts::new(urls.collect(), network);
+    let given = args.execution_url.join(",");
+    let urls = common::urls::split(&given).map_err(|why| usage(format!("--execution-url: {why}")))?;
+    let accounts = Accounts::new(urls.into_iter().map(str::to_owned).collect(), network);
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let handler = Arc::new(Handler::new(operator, accounts, args.out.clone(), cores));
     let stop = stop_on_signals()?;

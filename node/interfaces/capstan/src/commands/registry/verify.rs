@@ -70,8 +70,9 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
         Url::parse(&urls::with_scheme(text))
             .map_err(|error| usage(format!("--execution-url is not a valid URL: {error}")))
     };
-    let urls: Vec<Url> =
-        args.execution_url.iter().flat_map(|text| urls::split(text)).map(parse).collect::<Result<_, _>>()?;
+    let given = args.execution_url.join(",");
+    let urls = urls::split(&given).map_err(|why| usage(format!("--execution-url: {why}")))?;
+    let urls: Vec<Url> = urls.into_iter().map(parse).collect::<Result<_, _>>()?;
     let first = rules.deploy_block;
     let mut progress = out.progress("reading the contract's history", ours.block.saturating_sub(first));
     let read = |block: u64| progress.reach(block.saturating_sub(first));

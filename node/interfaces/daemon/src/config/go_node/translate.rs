@@ -106,7 +106,7 @@ fn text(value: &str) -> Option<Value> {
 }
 
 fn addresses(value: &str) -> Option<Value> {
-    Some(common::urls::split(value).into())
+    Some(common::urls::split_if_list(value).into())
 }
 
 fn list(value: &str) -> Option<Value> {
