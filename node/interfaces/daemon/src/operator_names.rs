@@ -129,7 +129,8 @@ fn parse_entry(line: &str) -> Option<(u64, String)> {
 fn unquoted(text: &str) -> Option<String> {
     let text = text.strip_prefix('"')?;
     let mut ends = text.match_indices('"').map(|(at, _)| (&text[..at], &text[at + 1..]));
-    let (name, _) = ends.find(|(_, after)| uncommented(after).is_empty())?;
+    let is_end = |after: &str| uncommented(after).is_empty() || after.starts_with(SEPARATORS);
+    let (name, _) = ends.find(|(name, after)| name.matches('"').count() % 2 == 0 && is_end(after))?;
     Some(name.replace("\"\"", "\""))
 }
 
@@ -179,6 +180,7 @@ mod tests {
             ("7 \"Big\" Bob", "\"Big\" Bob"),
             ("\"7\" Alice", "Alice"),
             (r#""7","The ""A"", Inc.","#, "The \"A\", Inc."),
+            (r#""7","Alice","a@example.org","""#, "Alice"),
             ("7 <b>A</b>", "<b>A</b>"),
         ] {
             let file = parse(line);

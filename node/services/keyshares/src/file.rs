@@ -249,6 +249,9 @@ fn explain(text: &str, error: &serde_json::Error) -> String {
         return "it has only payloads, as the SSV SDK's generateKeyShares returns them, without the owner, nonce and operator keys to check them \
                 against: register them with the SDK, or make a whole file with `capstan validator split`".to_owned();
     }
+    if text.trim_start().starts_with('[') {
+        return "it is a list, as deposit data is: give the keyshares file".to_owned();
+    }
     parse_errors::json(error)
 }
 
