@@ -2,8 +2,8 @@
 //! which are not. No row changes here; a running node moves them in the background. Older versions, which
 //! would miss the archive, are locked out.
 //!
-//! New values of `duties` are compressed (`services/store/src/sled_file/packing.rs`); existing ones are read as they
-//! are.
+//! New values of `duties` are compressed (`services/store/src/sled_file/packing.rs`); existing ones are
+//! read as they are.
 //!
 //! `journal/duties/N` has the `duties` rows of the 32 slots from N on; N has 20 decimal digits. If a row is
 //! also in the table, the table's version wins.

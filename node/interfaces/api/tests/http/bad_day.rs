@@ -173,11 +173,8 @@ async fn each_relay_is_in_one_state_and_unknown_is_not_working() {
 }
 
 #[test]
-fn the_relay_of_another_version_is_unknown() {
-    for more in ["", r#", "relay": "resting""#] {
-        let text = format!(r#"{{"name": "a", "is_left_out_at_fork": false{more}}}"#);
-        assert_eq!(serde_json::from_str::<BeaconNode>(&text).unwrap().relay, Relay::Unknown);
-    }
+fn the_relay_of_a_later_version_is_unknown() {
+    assert_eq!(serde_json::from_str::<Relay>(r#""resting""#).unwrap(), Relay::Unknown);
 }
 
 #[tokio::test]

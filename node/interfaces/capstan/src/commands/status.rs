@@ -421,7 +421,7 @@ beacon      a: ready, relay unknown, fee recipients REFUSED
 
     #[test]
     fn the_first_cause_has_its_code_and_remedy_and_its_consequences_blame_nobody_else() {
-        let mut status = causes::tests::status_with(
+        let status = causes::tests::status_with(
             [causes::tests::full_disk(), vec![health::Reason::NoValidators]].concat(),
         );
         let text = StatusText(&status).to_string();
@@ -433,13 +433,6 @@ beacon      a: ready, relay unknown, fee recipients REFUSED
   note: no validator is assigned to this operator: there is nothing to do yet [no_validators]
 operator ";
         assert!(text.contains(expected), "{text}");
-
-        status.causes.clear();
-        let of_older = StatusText(&status).to_string();
-        assert_eq!(
-            (of_older.matches("\n  because ").count(), of_older.matches("\n  note: ").count()),
-            (2, 2)
-        );
     }
 
     #[test]

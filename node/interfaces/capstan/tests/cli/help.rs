@@ -1,4 +1,5 @@
-//! Every help page, word for word. After a wanted change: `UPDATE_HELP=1 cargo test -p capstan --test cli help`.
+//! Every help page, word for word. After a wanted change:
+//! `UPDATE_HELP=1 cargo test -p capstan --test cli help`.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -102,8 +102,8 @@ pub fn journal_rows(data: &Path) -> Rows {
     rows
 }
 
-/// Whether a packed duty (`services/store/src/sled_file/packing.rs`) is this record: of the same length, with all its
-/// own bytes in their places.
+/// Whether a packed duty (`services/store/src/sled_file/packing.rs`) is this record: of the same length,
+/// with all its own bytes in their places.
 fn is_packed_form(packed: &[u8], mut record: &[u8]) -> bool {
     let Some(mut pieces) = packed.strip_prefix(&[0xff]) else { return false };
     let is_duty = serde_json::from_slice::<journal::DutyRecord>(record).is_ok();
