@@ -274,6 +274,11 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
     if key.kind.is_list() {
         // Also accept the file's list syntax, with brackets.
         let inner = text.trim().strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
+        // URLs are split later, by the rule that refuses a comma within a password.
+        let has_quotes = inner.split(',').any(|item| unquoted(item) != item.trim());
+        if matches!(key.kind, Kind::Urls(_) | Kind::Builders) && !has_quotes {
+            return list(origin, std::iter::once(unquoted(inner)));
+        }
         if let (Kind::Urls(_), Ok(items)) = (key.kind, serde_json::from_str::<Vec<String>>(text)) {
             return list(origin, items.iter().map(String::as_str));
         }
