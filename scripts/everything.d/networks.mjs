@@ -31,7 +31,7 @@ const EXTRAS = {
   "go-peers": { option: "--go", reads: ["scripts/go-peers", "scripts/go-peers.d"] },
   income: { option: "--geth" },
   manual: { reads: readdirSync(path.join(repository, "deploy/manual")).map((page) => `deploy/manual/${page}`) },
-  newcomer: { option: "--install", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
+  newcomer: { option: "--machine", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
   install: { option: "--install", reads: [...INSTALL_PAGES, ...UNITS, "deploy/compose", "node/interfaces/capstan/tests/released/data"] },
   large: { option: "--geth" },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
