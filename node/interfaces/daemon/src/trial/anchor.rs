@@ -86,7 +86,7 @@ pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     for (flag, key, default) in SETTINGS {
         match value(flag)?.or(default) {
             Some(urls) if key.ends_with(".urls") => {
-                set(&mut settings, key, common::urls::split_if_list(urls))
+                set(&mut settings, key, common::urls::split_if_list(urls));
             }
             Some(value) => set(&mut settings, key, value),
             None => {}
