@@ -173,3 +173,13 @@ fn the_last_target_is_that_of_an_attestation_and_never_a_floor() {
     vault.raise_all_watermarks(super::floor(19, 20)).unwrap();
     assert_eq!(vault.last_attested_epoch(&signer(1).share).unwrap(), Some(Epoch(12)));
 }
+
+#[test]
+fn the_last_proposed_slot_is_that_of_a_block_and_never_a_floor() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = armed(folder.path(), 1);
+    assert_eq!(vault.last_proposed_slot(&signer(1).share).unwrap(), None);
+    assert!(vault.permit_blocks(LATE, &[block(321, 1), block(330, 1)]).iter().all(Result::is_ok));
+    vault.raise_all_watermarks(super::floor(19, 20)).unwrap();
+    assert_eq!(vault.last_proposed_slot(&signer(1).share).unwrap(), Some(Slot(330)));
+}

@@ -224,8 +224,19 @@ fn beacon_nodes_that_do_not_tell_are_named_while_that_holds_a_validator() {
     assert!(!rule.set_query_failed(true) && rule.set_query_failed(true));
     assert!(is_named(&rule));
     assert_eq!(rule.liveness_if_withheld(A, Epoch(12)), Some(false));
+    tell(&mut rule, 10, false);
+    assert!(is_named(&rule), "that answer is too old");
     tell(&mut rule, 11, true);
     assert!(!is_named(&rule));
+}
+
+#[test]
+fn only_live_ends_the_questions_about_an_epoch() {
+    let mut rule = watching(NEW);
+    tell(&mut rule, 10, false);
+    assert_eq!(rule.not_seen_since(Epoch(10)), [NEW]);
+    tell(&mut rule, 10, true);
+    assert_eq!(rule.not_seen_since(Epoch(10)), []);
 }
 
 #[test]

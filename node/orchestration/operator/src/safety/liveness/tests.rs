@@ -2,7 +2,8 @@
 
 use test_support::beacon_chain::PATH_LIVENESS;
 use test_support::beacon_node::{Answer, FakeNode};
-use types::Address;
+use types::{Address, AttestationData, Checkpoint, CommitteeIndex, Root};
+use vault::{AttestationRequest, LoadReason, SecretShare, WatermarkFloor};
 
 use super::*;
 use crate::safety::guards::monitor_tests::monitors;
@@ -87,6 +88,51 @@ async fn a_live_validator_is_held_and_told_of_once_an_epoch() {
 }
 
 #[tokio::test]
+async fn a_validator_that_is_live_in_its_wait_is_no_news() {
+    let mut world = World::new(Some(4)).await;
+    let log = Log::start();
+    world.say_live(true);
+    world.watch.look(Slot(100), true).await;
+    assert_eq!(world.watch.vault.last_seen_live(&world.key), Some(Epoch(3)));
+    assert_eq!(log.count("validator is live"), 0);
+}
+
+#[tokio::test]
+async fn a_signature_from_before_the_restart_is_no_second_signer() {
+    let mut world = World::new(Some(3)).await;
+    let secret = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap();
+    let share = SecretShare { validator: world.key, share: secret.public_key().to_bytes(), secret };
+    let signer = share.signer();
+    let floor = WatermarkFloor::new_final(Epoch(1), Epoch(2), Slot(64));
+    world.watch.vault.load_shares(vec![share], floor, LoadReason::Anew).unwrap();
+    let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::ZERO };
+    let data = AttestationData {
+        slot: Slot(96),
+        index: CommitteeIndex(0),
+        beacon_block_root: Root::ZERO,
+        source: checkpoint(2),
+        target: checkpoint(3),
+    };
+    assert!(
+        world.watch.vault.permit_attestations(Slot(96), &[AttestationRequest { signer, data }])[0].is_ok()
+    );
+    world.say_live(true);
+    world.watch.look(Slot(100), true).await;
+    assert!(world.may_sign(3));
+}
+
+#[tokio::test]
+async fn live_says_nothing_of_a_member_of_the_sync_committee() {
+    let mut world = World::new(Some(3)).await;
+    let duty = beacon::SyncDuty { public_key: world.key, validator_index: OWN, seats: vec![0] };
+    world.watch.duty_cache.put_sync_duties(0, BTreeSet::from([OWN]), vec![duty]);
+    world.say_live(true);
+    world.watch.look(Slot(100), true).await;
+    assert_eq!(world.watch.vault.last_seen_live(&world.key), None);
+    assert!(!world.may_sign(3) && world.watch.lacks_answer());
+}
+
+#[tokio::test]
 async fn without_liveness_the_chain_tells_an_epoch_later() {
     for (reward, may_sign) in [(-9, true), (9, false)] {
         let mut world = World::new(Some(2)).await;
@@ -95,6 +141,9 @@ async fn without_liveness_the_chain_tells_an_epoch_later() {
         world.watch.look(Slot(100), true).await;
         assert!(!world.may_sign(3) && world.watch.lacks_answer(), "nobody tells");
         assert!(world.watch.rule.lock().status(Epoch(3)).unwrap().is_unanswered);
+        assert_eq!(log.count("no beacon node reports validator liveness"), 1);
+        let was_asked = |epoch| !world.node.seen(&format!("{PATH_REWARDS}{epoch}")).is_empty();
+        assert_eq!([0, 1, 2].map(was_asked), [true, true, false]);
         world.say_reward(reward);
         world.watch.look(Slot(100), true).await;
         assert_eq!((world.may_sign(3), world.may_sign(4)), (may_sign, may_sign));
@@ -142,5 +191,24 @@ async fn the_task_looks_at_once_and_then_five_sixths_into_the_slot() {
     world.say_live(false);
     let task = tokio::spawn(world.watch.run());
     world.node.wait_for(PATH_LIVENESS, 2).await;
+    task.abort();
+}
+
+#[tokio::test]
+async fn a_missing_answer_is_looked_for_again_after_a_small_part_of_the_slot() {
+    let world = World::new(Some(4)).await;
+    let statuses = world.watch.statuses.clone();
+    let rule = world.watch.rule.clone();
+    let status = statuses.get(&world.key).unwrap();
+    statuses.remove(&[world.key]);
+    tokio::time::pause();
+    let task = tokio::spawn(world.watch.run());
+    tokio::task::yield_now().await;
+    let pending = beacon::ValidatorStatus::PendingQueued;
+    statuses.add(&[beacon::Validator { status: pending, activation_epoch: Epoch(4), ..status }]);
+    for (seconds, has_looked) in [(149, false), (2, true)] {
+        tokio::time::sleep(Duration::from_secs(seconds)).await;
+        assert_eq!(rule.lock().waits_after_start(OWN).is_some(), has_looked);
+    }
     task.abort();
 }

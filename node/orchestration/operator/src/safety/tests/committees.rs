@@ -128,6 +128,16 @@ fn a_committee_without_duties_is_idle_only_once_its_validators_are_known_to_be_i
 }
 
 #[test]
+fn the_last_slot_without_a_validator_is_remembered() {
+    let world = World::default();
+    world.evaluate(&directory(), Slot(10));
+    assert_eq!(world.monitor.last_idle_slot(), None);
+    world.evaluate(&RegistrySnapshot::default(), Slot(11));
+    world.evaluate(&directory(), Slot(12));
+    assert_eq!(world.monitor.last_idle_slot(), Some(Slot(11)));
+}
+
+#[test]
 fn a_muted_committee_is_acknowledged_at_the_next_evaluation() {
     let world = World::default();
     let is_acknowledged = || world.evaluate(&directory(), SLOT).get(COMMITTEE).unwrap().is_acknowledged;

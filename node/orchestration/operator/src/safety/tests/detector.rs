@@ -90,6 +90,8 @@ fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
     for (presence, is_overdue) in [(SearchStage::Hidden { peers: 3 }, true), (SearchStage::Active, false)] {
         searcher.set_stage(presence);
         searcher.set_search_overdue(is_overdue);
+        searcher.hold_search(is_overdue);
+        assert_eq!(other.is_search_held(), is_overdue);
         assert_eq!((*other.subscribe_to_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }
 }
@@ -99,6 +101,7 @@ fn a_search_has_finished_once_the_node_has_been_active() {
     let (detector, hidden) = (DuplicateDetector::default(), SearchStage::Hidden { peers: 3 });
     let finished = [hidden, SearchStage::Silent, SearchStage::Active, hidden].map(|stage| {
         detector.set_stage(stage);
+        assert_eq!(detector.time_since_first_search().is_some(), detector.has_finished_search());
         detector.has_finished_search()
     });
     assert_eq!(finished, [false, false, true, true]);
