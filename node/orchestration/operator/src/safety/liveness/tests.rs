@@ -2,7 +2,8 @@
 
 use test_support::beacon_chain::PATH_LIVENESS;
 use test_support::beacon_node::{Answer, FakeNode};
-use types::{Address, AttestationData, Checkpoint, CommitteeIndex, Root};
+use types::beacon::AttestationData;
+use types::{Address, Checkpoint, CommitteeIndex, Root};
 use vault::{AttestationRequest, LoadReason, SecretShare, WatermarkFloor};
 
 use super::*;
