@@ -8,6 +8,7 @@ use vault::{AttestationRequest, LoadReason, SecretShare, WatermarkFloor};
 
 use super::*;
 use crate::safety::guards::monitor_tests::monitors;
+use crate::safety::tests::lease::Group;
 use crate::safety::tests::log::Log;
 
 const OWN: ValidatorIndex = ValidatorIndex(7);
@@ -182,6 +183,21 @@ async fn only_a_quorum_after_the_wait_closes_the_stored_watch() {
         world.watch.look(Slot(100), true).await;
         assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), from);
     }
+}
+
+#[tokio::test]
+async fn in_a_standby_group_only_the_holder_closes_a_watch_and_says_so_once() {
+    let mut world = World::new(Some(3)).await;
+    let log = Log::start();
+    let group = Arc::new(Group::default());
+    world.watch.lease = Some(Arc::clone(&group) as _);
+    world.watch.rule.lock().record_quorum(OWN, Epoch(3));
+    for (is_held, from) in [(false, Some(Epoch(3))), (true, None), (true, None)] {
+        *group.is_held.lock().unwrap() = is_held;
+        world.watch.look(Slot(100), true).await;
+        assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), from);
+    }
+    assert_eq!(log.count("doppelganger check passed"), 1);
 }
 
 #[tokio::test]

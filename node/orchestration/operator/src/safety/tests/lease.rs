@@ -8,8 +8,8 @@ use types::{CommitteeId, OperatorId, RunnerRole, Slot, Thresholds};
 use crate::safety::lease::{ClaimedSlots, Lease, SlotClaim};
 
 #[derive(Default)]
-pub(super) struct Group {
-    is_held: Mutex<bool>,
+pub(in crate::safety) struct Group {
+    pub is_held: Mutex<bool>,
     last_claim: Mutex<Option<SlotClaim>>,
     heard: Mutex<Vec<Slot>>,
 }

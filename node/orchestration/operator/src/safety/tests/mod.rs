@@ -6,7 +6,7 @@ mod committees;
 mod detector;
 mod handovers;
 mod lag;
-mod lease;
+pub(super) mod lease;
 pub(super) mod log;
 mod slowness;
 pub(super) mod watches;
