@@ -143,7 +143,23 @@ export async function checkTemplates(helm, report) {
   const group = (await helm.template(FORMS.standby)).replace(/\s+/g, " ");
   const isAlone = /key: app.kubernetes.io\/instance operator: NotIn values: - capstan matchLabels: capstan\/operator: \S+ topologyKey: kubernetes.io\/os/.test(group);
   report.check("a group bears no pod of its operator from another release", isAlone, "by its anti-affinity");
+  await checkScaling(helm, report);
   await checkRules(helm, report);
+}
+
+/**
+ * A change of the pods' template restarts the active pod, perhaps before it has a spare.
+ * @param {Helm} helm
+ * @param {Report} report
+ */
+async function checkScaling(helm, report) {
+  /** @type {number} */
+  const most = JSON.parse(readFileSync(path.join(CHART, "values.schema.json"), "utf8")).properties.standby.properties.pods.maximum;
+  const render = (/** @type {number} */ pods) => helm.template([...FORMS.standby, { standby: { pods } }]);
+  const [one, all] = await Promise.all([1, most].map(render));
+  const setOf = (/** @type {string} */ rendered) => rendered.split(/^---$/m).find((text) => text.includes("kind: StatefulSet"));
+  const isSame = setOf(one)?.replace("replicas: 1", `replicas: ${most}`) === setOf(all);
+  report.check("a group gets more pods without a restart, and the last has its name", isSame && all.includes(`"capstan-${most - 1}.capstan-pods"`), `from 1 to ${most}`);
 }
 
 /**

@@ -109,7 +109,8 @@ labels:
 {{- $name := include "capstan.name" . }}
 {{- $headless := print $name "-pods" }}
 {{- $short := list $headless }}
-{{- range until (include "capstan.pods" . | int) }}
+{{- /* All that a group can have: were these to follow standby.pods, a change of it would restart the active pod. */}}
+{{- range until (eq .Values.form "standby" | ternary 9 1) }}
 {{- $short = append $short (printf "%s-%d.%s" $name . $headless) }}
 {{- end }}
 {{- $namespace := print "." .Release.Namespace }}
