@@ -158,7 +158,7 @@ impl World {
 
 type Route = (&'static str, fn(&Asked<'_>) -> Answer);
 
-const ROUTES: [Route; 25] = [
+const ROUTES: [Route; 26] = [
     (mock::PATH_VERSION, |_| data(&json!({"version": "Scripted/1"}))),
     (mock::PATH_SYNCING, |asked| mock::report(asked.world.chain.head().0.0, 0, &[])),
     (mock::PATH_GENESIS, genesis),
@@ -175,6 +175,7 @@ const ROUTES: [Route; 25] = [
     ("/eth/v1/validator/duties/sync/", nobody),
     ("/eth/v1/validator/duties/proposer/", nobody),
     ("/eth/v2/validator/duties/proposer/", nobody),
+    ("/eth/v1/validator/liveness/", silent),
     (mock::PATH_DATA, |asked| data(&json!(asked.world.chain.data(Slot(asked.query("slot")))))),
     ("/eth/v2/validator/aggregate_attestation", aggregate),
     (mock::PATH_ATTESTATIONS, votes),
@@ -316,6 +317,11 @@ fn duties(asked: &Asked<'_>, data: &Value) -> Answer {
 /// Of a million validators the cluster's hardly ever propose or sit in the sync committee.
 fn nobody(asked: &Asked<'_>) -> Answer {
     duties(asked, &json!([]))
+}
+
+/// No validator runs elsewhere. Without this answer a new one would be held.
+fn silent(asked: &Asked<'_>) -> Answer {
+    data(&items(&asked.body()).map(|index| json!({"index": index, "is_live": false})).collect())
 }
 
 fn aggregate(asked: &Asked<'_>) -> Answer {
