@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use duty::WithholdReason;
-use types::{Address, Epoch, Slot, ValidatorIndex};
+use types::{Address, BeaconRole, Epoch, Slot, ValidatorIndex};
 use vault::{SignerId, Vault};
 
 use crate::clock::SlotClock;
@@ -78,23 +78,26 @@ impl SigningGuards {
     /// Decides on a message that is not slashable, but makes a validator look live, or leads to a block.
     ///
     /// # Errors
-    /// The validator is watched for a second signer, and may not sign in `slot`.
+    /// The validator is watched for a second signer, and may not sign in `slot`; or it may have moved to
+    /// other operators, who would take this committee for a second signer.
     pub(crate) fn check_watched(
         &self,
-        validator: ValidatorIndex,
+        (validator, role): (ValidatorIndex, BeaconRole),
         signer: &SignerId,
         slot: Slot,
     ) -> Result<(), WithholdReason> {
         let epoch = self.clock.epoch_of(slot);
         let owner = self.owner_of(signer);
         let watched_from = self.vault.watched_from(&signer.validator, owner);
-        if self.doppelganger.lock().may_sign(validator, watched_from, epoch) {
-            Ok(())
-        } else if self.vault.is_owner_paused(owner, epoch) {
-            Err(WithholdReason::SlashingBrake)
-        } else {
-            Err(WithholdReason::Doppelganger)
+        if !self.doppelganger.lock().may_sign(validator, watched_from, epoch) {
+            let is_paused = self.vault.is_owner_paused(owner, epoch);
+            return Err(if is_paused { WithholdReason::SlashingBrake } else { WithholdReason::Doppelganger });
         }
+        // The registry may be fresh again when the block comes, and a signed block needs its envelope.
+        if role != BeaconRole::Proposer && !self.freshness.is_fresh_for_validator(slot, &signer.validator) {
+            return Err(WithholdReason::RegistryTooOld);
+        }
+        Ok(())
     }
 
     /// A validator that has just left has no owner here, and its share is unloaded.

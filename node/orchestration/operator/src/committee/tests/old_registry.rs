@@ -3,10 +3,12 @@
 
 use duty::runner::{ShareSignRequest, SignTask, Signable};
 use duty::{Stage, WithholdReason};
-use types::beacon::BeaconBlockHeader;
+use types::beacon::gloas::payload_attestation::PayloadAttestationData;
+use types::beacon::{AttestationData, BeaconBlockHeader};
 
 use super::observed::assert_withheld;
 use super::promise::run;
+use super::submitted::in_form_of_phase0;
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,4 +46,34 @@ async fn a_block_is_of_its_own_slot_whatever_the_duty() {
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own))]));
     let signed = world.context.signer.sign_urgent_job((signers, request)).await;
     assert_eq!(signed, [Err(WithholdReason::RegistryTooOld)]);
+}
+
+/// The validator's next operators would take this committee for a second signer, and wait.
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_signed_that_makes_the_validator_look_live() {
+    let world = World::new().await;
+    let slot = world.slot;
+    let seen = PayloadAttestationData {
+        beacon_block_root: Root::repeat_byte(1),
+        slot,
+        payload_present: true,
+        blob_data_available: true,
+    };
+    let objects = [
+        Signable::Aggregate(in_form_of_phase0(AttestationData { slot, ..AttestationData::default() })),
+        Signable::PayloadAttestation(seen),
+        Signable::Randao(world.context.clock.epoch_of(slot)),
+        Signable::SlotSelection(slot),
+    ];
+    let tasks = objects.map(|object| SignTask { public_key: public(50), validator: VALIDATOR, object });
+    let request = ShareSignRequest { stage: Stage::Post, slot, tasks: tasks.into() };
+    let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own))]));
+    let withheld = async || {
+        let signed = world.context.signer.sign_urgent_job((Arc::clone(&signers), request.clone())).await;
+        signed.iter().map(|one| *one == Err(WithholdReason::RegistryTooOld)).collect::<Vec<_>>()
+    };
+
+    assert_eq!(withheld().await, [false; 4]);
+    world.registry.send_modify(|status| status.block_time = None);
+    assert_eq!(withheld().await, [true, true, false, false]);
 }

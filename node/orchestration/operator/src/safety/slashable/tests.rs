@@ -51,7 +51,8 @@ impl World {
         let attestation = Slashable { source: Some(self.now.saturating_sub(1)), ..self.block };
         let verdict = self.guards.check_slashable(self.block).err();
         assert_eq!(self.guards.check_slashable(attestation).err(), verdict);
-        [verdict, self.guards.check_watched(OWN, &self.block.signer, self.block.slot).err()]
+        let aggregator = (OWN, BeaconRole::Aggregator);
+        [verdict, self.guards.check_watched(aggregator, &self.block.signer, self.block.duty_slot).err()]
     }
 
     fn tell(&self, epoch: Epoch, is_live: bool) {
@@ -80,7 +81,7 @@ fn each_guard_holds_by_itself() {
             [Some(SlashingBrake); 2],
         ),
         (|world| world.block.is_unverified = true, [Some(HeadUnverified), None]),
-        (|world| world.registry.send_modify(|status| status.block_time = None), [Some(RegistryTooOld), None]),
+        (|world| world.registry.send_modify(|status| status.block_time = None), [Some(RegistryTooOld); 2]),
         (|world| world.block.slot = world.block.slot.saturating_add(100), [Some(RegistryTooOld), None]),
         (moved, [Some(HeldAfterMove), None]),
         (

@@ -58,8 +58,8 @@ impl DutySigner {
             })
         } else if is_unverified {
             Err(WithholdReason::HeadUnverified)
-        } else if doppelganger_gated_role(&task.object).is_some() {
-            self.guards.check_watched(validator, &signer, duty_slot)
+        } else if let Some(role) = doppelganger_gated_role(&task.object) {
+            self.guards.check_watched((validator, role), &signer, duty_slot)
         } else {
             Ok(())
         }
