@@ -14,6 +14,8 @@
 //! Neither detects a removal on another branch. The new operators guard against that
 //! ([`crate::safety::handover`]).
 //!
+//! The same rule holds for aggregates and payload attestations, which would make a moved validator look live.
+//!
 //! Decision 0044 has the argument. Only block timestamps and duty slots are compared, never this host's
 //! clock, so a wrong clock does not weaken the check.
 

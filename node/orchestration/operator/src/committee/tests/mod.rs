@@ -24,7 +24,7 @@ mod registered;
 mod reminded;
 mod results;
 mod stalled;
-mod submitted;
+pub(crate) mod submitted;
 mod together;
 mod unknown_fork;
 

@@ -31,7 +31,7 @@ fn in_form_of_electra(data: AttestationData) -> VersionedAggregate {
     VersionedAggregate::Electra(Box::new(any.unwrap()))
 }
 
-pub(super) fn in_form_of_phase0(data: AttestationData) -> VersionedAggregate {
+pub(crate) fn in_form_of_phase0(data: AttestationData) -> VersionedAggregate {
     let aggregation_bits = ssz::BitList::with_capacity(4).unwrap();
     let aggregate = Attestation { aggregation_bits, data, signature: SIGNATURE };
     let message = AggregateAndProof { aggregator_index: VALIDATOR, aggregate, selection_proof: SIGNATURE };

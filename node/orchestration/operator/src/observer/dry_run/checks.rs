@@ -142,9 +142,12 @@ impl DryRunTask {
 
     /// Simulates signing a decided block, aggregate or contribution by applying the signer's safety checks.
     /// For a block, also raises the dry run's simulated slashing protection watermark to its slot.
-    fn simulate_signing(&self, state: &SlotState, task: &SignTask, role: DutyRole) -> DutyResult {
+    pub(super) fn simulate_signing(&self, state: &SlotState, task: &SignTask, role: DutyRole) -> DutyResult {
         if task.object.head_block_root().is_some_and(|head| self.beacon.is_unverified(head)) {
             return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
+        }
+        if role == DutyRole::Aggregator {
+            self.check_registry_age(state.slot, &task.public_key)?;
         }
         if role == DutyRole::Proposer {
             self.check_may_sign_slashable(state, &task.public_key)?;
@@ -179,7 +182,12 @@ impl DryRunTask {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
             return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
-        if !self.node.freshness.is_fresh_for_validator(state.slot, validator) {
+        self.check_registry_age(state.slot, validator)
+    }
+
+    /// Fails if the registry is too old to show that the validator is still this operator's in `slot`.
+    pub(super) fn check_registry_age(&self, slot: Slot, validator: &PublicKeyBytes) -> DutyResult {
+        if !self.node.freshness.is_fresh_for_validator(slot, validator) {
             return Err(Failure::safety_refusal(FailureReason::RegistryTooOld));
         }
         Ok(())

@@ -146,7 +146,8 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result.clone());
+            let result = result.clone().and_then(|()| self.check_registry_age(slot, &duty.public_key));
+            self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result);
         }
     }
 

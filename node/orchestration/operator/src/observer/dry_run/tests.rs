@@ -6,8 +6,9 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings};
 use duty::LocalAttestationData;
+use duty::runner::{SignTask, Signable};
 use journal::DutyLog;
-use types::beacon::ValidatorRegistration;
+use types::beacon::{AttestationData, ValidatorRegistration};
 use types::message::full_data_root;
 use types::signing::signing_root;
 use types::{
@@ -19,6 +20,7 @@ use validation::Content;
 
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
+use crate::committee::tests::submitted::in_form_of_phase0;
 use crate::committee::tests::{chain, nobody};
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -244,6 +246,17 @@ async fn a_beacon_vote_is_checked_against_our_data_and_against_what_would_have_b
 async fn an_old_registry_stops_attestations_and_a_decision_after_its_round_is_late() {
     let endings = World::new(600).decide(RunnerRole::Committee, vote(4, 5).as_ssz_bytes(), 60_000).await;
     assert_eq!(endings, ["attester refused registry_too_old", "sync_committee late decision_late"]);
+}
+
+#[tokio::test]
+async fn an_old_registry_stops_aggregates() {
+    for (registry_age, is_signed) in [(0, true), (600, false)] {
+        let world = World::new(registry_age);
+        let object = Signable::Aggregate(in_form_of_phase0(AttestationData::default()));
+        let task = SignTask { public_key: world.key, validator: VALIDATOR, object };
+        let state = world.plan_slot(world.plan());
+        assert_eq!(world.judge.simulate_signing(&state, &task, DutyRole::Aggregator).is_ok(), is_signed);
+    }
 }
 
 #[tokio::test]
