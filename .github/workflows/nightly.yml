@@ -23,8 +23,8 @@ jobs:
     permissions:
       contents: read
     container:
-      # Debian 13 has the Node.js, the Go and the Compose that the steps need.
-      image: rust:1.95.0-trixie
+      # Debian 13 has the Compose that the steps need, and a Go that can fetch a newer one.
+      image: rust:1.100.1-trixie
       # Steps make network namespaces, images and a machine with systemd.
       options: --init --privileged
     env:
@@ -33,12 +33,20 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
+      # In a Debian container, it finds only the versions that the runner has already.
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        with:
+          python-version-file: .python-version
       - name: Install the tools
         run: |
           git config --global --add safe.directory "$PWD"
           rustup toolchain install
           apt-get update
-          apt-get install -y --no-install-recommends docker-compose python3-venv
+          apt-get install -y --no-install-recommends docker-compose
           scripts/setup
           scripts/vectors
       # A slice's builds are not in its budget, and the job must still have time to hand over the results.

@@ -28,8 +28,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      # Debian 13 has the Node.js and the Python that the scripts need.
-      image: rust:1.95.0-trixie
+      image: rust:1.100.1-trixie
       # Tests start processes that outlive their parents, trace others, and mount an /etc of their own.
       options: --init --cap-add SYS_PTRACE --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     env:
@@ -38,6 +37,10 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Install the toolchain
         run: |
           git config --global --add safe.directory "$PWD"
@@ -48,17 +51,17 @@ jobs:
           path: |
             /usr/local/cargo/registry
             ~/.npm
-            target/debug/.fingerprint
             target/debug/build
-            target/debug/deps/*.d
-            target/debug/deps/lib*
             .vectors
           key: ${{ matrix.part }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'rust-toolchain.toml', 'scripts/vectors.d/sets.mjs') }}
+      # In a Debian container, it finds only the versions that the runner has already.
+      - uses: actions/setup-python@6d4fd22b20465ccc0f7354476588e8df7c9ca0e0 # v7.1.0
+        if: matrix.part == 'tests'
+        with:
+          python-version-file: .python-version
       - name: Fetch the reference vectors
         if: matrix.part == 'tests'
         run: |
-          apt-get update
-          apt-get install -y --no-install-recommends python3-venv
           scripts/setup
           scripts/vectors
       - run: scripts/test --part ${{ matrix.part }}
@@ -70,6 +73,10 @@ jobs:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with:
           persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - run: cargo install --locked mdbook --version 0.5.2
       - run: scripts/book
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0

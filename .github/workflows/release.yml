@@ -20,7 +20,7 @@ jobs:
       contents: read
     container:
       # Debian 12: the program needs a glibc as new as that of its build.
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       # For the namespaces of buildah.
       options: --privileged
     steps:
@@ -28,13 +28,17 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - name: Install the tools
         run: |
           git config --global --add safe.directory "$PWD"
           dpkg --add-architecture arm64
           apt-get update
           apt-get upgrade -y
-          apt-get install -y --no-install-recommends buildah cmake jq npm crossbuild-essential-arm64 qemu-user libc6:arm64
+          apt-get install -y --no-install-recommends buildah cmake jq crossbuild-essential-arm64 qemu-user libc6:arm64
           rustup toolchain install
           rustup target add aarch64-unknown-linux-gnu
           cargo install --locked cargo-deny@0.19.0
@@ -61,6 +65,10 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
       - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131 # v7.0.0
         with:
           name: draft

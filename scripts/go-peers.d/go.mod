@@ -1,7 +1,7 @@
 // The versions that ssv pins. newest.mod has the newest ones, for the same sources.
 module capstan/gopeers
 
-go 1.24.0
+go 1.27.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0

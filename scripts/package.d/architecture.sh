@@ -24,13 +24,7 @@ if [ "$machine" != "$(uname -m)" ]; then
   cargo_env+=("CARGO_TARGET_${machine^^}_UNKNOWN_LINUX_GNU_"{"LINKER=${cross}gcc","RUNNER=${emulator[*]}"})
 fi
 
-has_standard_library() { [ -d "$("$1" --print target-libdir --target "$target" 2>/dev/null)" ]; }
-
-# The pinned compiler if it has the standard library for that processor, or else Debian's.
-choose_rustc() {
-  if has_standard_library "$rustc"; then return; fi
-  has_standard_library /usr/bin/rustc || fail "Rust's library for $arch is missing: in $PWD, run rustup target add $target, or scripts/setup --arm64"
-  rustc=/usr/bin/rustc
-  cargo_env+=("RUSTC=$rustc")
-  echo "building for $arch with Debian's $("$rustc" -V)" >&2
+need_standard_library() {
+  [ -d "$("$rustc" --print target-libdir --target "$target" 2>/dev/null)" ] ||
+    fail "Rust's library for $arch is missing: in $PWD, run rustup target add $target, or scripts/setup --arm64"
 }

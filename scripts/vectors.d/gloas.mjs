@@ -9,9 +9,9 @@ import { run } from "./programs.mjs";
 /** @param {string} name */
 const here = (name) => fileURLToPath(new URL(`gloas/${name}`, import.meta.url));
 
-const PYTHONS = ["python3", "python3.14", "python3.13", "python3.12"];
-/** What the package asks for; and Debian's Python lacks `ensurepip` until python3-venv is installed. */
-const FITS = "import sys, ensurepip; sys.exit(not (3, 12) <= sys.version_info < (3, 15))";
+const PYTHONS = ["python3", "python3.14"];
+/** The package does not install on 3.15; and Debian's Python lacks `ensurepip` until python3-venv is installed. */
+const FITS = "import sys, ensurepip; sys.exit(sys.version_info[:2] != (3, 14))";
 const OTHERWISE = "Or leave out the vectors of Gloas with --without-gloas.";
 
 /** @param {Settings} settings */
@@ -20,7 +20,7 @@ export async function findPython({ python }) {
   for (const candidate of candidates) {
     if (await run(candidate, ["-c", FITS]).then(() => true, () => false)) return candidate;
   }
-  throw new Error(`the vectors of Gloas need Python 3.12 to 3.14 with its module venv; tried: ${candidates.join(", ")}.\nInstall one, or name it with --python. ${OTHERWISE}`);
+  throw new Error(`the vectors of Gloas need Python 3.14 with its module venv; tried: ${candidates.join(", ")}.\nInstall one, or name it with --python. ${OTHERWISE}`);
 }
 
 /** @param {Places & Settings} context */

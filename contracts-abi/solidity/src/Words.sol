@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-pragma solidity 0.8.30;
+pragma solidity 0.8.39;
 
 /// The state of a cluster, carried by value in every call and event: the chain keeps only its hash.
 struct Cluster {

@@ -24,7 +24,6 @@ use crate::exit::Exit;
 use crate::output::Output;
 
 /// The program.
-#[must_use]
 pub fn main() -> ExitCode {
     output::escape_panics();
     if let Err(error) = dumps::forbid() {

@@ -136,24 +136,24 @@ mod tests {
     struct FullDisk;
 
     impl store::StorageBackend for FullDisk {
-        fn len(&self) -> io::Result<u64> {
+        fn len(&self) -> Result<u64, store::BackendError> {
             Ok(0)
         }
 
-        fn read(&self, _: u64, _: &mut [u8]) -> io::Result<()> {
+        fn read(&self, _: u64, _: &mut [u8]) -> Result<(), store::BackendError> {
             Ok(())
         }
 
-        fn set_len(&self, _: u64) -> io::Result<()> {
-            Err(io::ErrorKind::StorageFull.into())
+        fn set_len(&self, _: u64) -> Result<(), store::BackendError> {
+            Err(io::Error::from(io::ErrorKind::StorageFull).into())
         }
 
-        fn sync_data(&self) -> io::Result<()> {
+        fn sync_data(&self) -> Result<(), store::BackendError> {
             Ok(())
         }
 
-        fn write(&self, _: u64, _: &[u8]) -> io::Result<()> {
-            Err(io::ErrorKind::StorageFull.into())
+        fn write(&self, _: u64, _: &[u8]) -> Result<(), store::BackendError> {
+            Err(io::Error::from(io::ErrorKind::StorageFull).into())
         }
     }
 

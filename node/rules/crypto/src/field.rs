@@ -6,7 +6,7 @@
 
 use crypto_bigint::U256;
 use crypto_bigint::modular::{ConstMontyForm, ConstMontyParams};
-use rand::RngCore;
+use rand::Rng;
 use zeroize::{DefaultIsZeroes, Zeroizing};
 
 /// Bits of a scalar below the group order.
@@ -65,7 +65,7 @@ impl Scalar {
     }
 
     /// A uniformly random scalar: 512 random bits reduced modulo `r`, so that the bias is below 2^-256.
-    pub fn random(rng: &mut (impl RngCore + ?Sized)) -> Self {
+    pub fn random(rng: &mut (impl Rng + ?Sized)) -> Self {
         let [low, high] = [(); 2].map(|()| {
             let mut bytes = Zeroizing::new([0; 32]);
             for limb in bytes.rchunks_exact_mut(8) {
@@ -122,7 +122,7 @@ pub fn evaluate(coefficients: &[Scalar], at: Scalar) -> Scalar {
 /// The limbs of a big-endian number, least significant first.
 pub(crate) fn limbs_from_be(bytes: &[u8; 32]) -> [u64; 4] {
     let mut limbs = [0u64; 4];
-    for (limb, chunk) in limbs.iter_mut().rev().zip(bytes.chunks_exact(8)) {
+    for (limb, chunk) in limbs.iter_mut().rev().zip(bytes.as_chunks::<8>().0) {
         *limb = chunk.iter().fold(0, |acc, byte| acc.unbounded_shl(8) | u64::from(*byte));
     }
     limbs
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn a_random_scalar_is_eight_words_lowest_first() {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
-        let words = [(); 8].map(|()| Scalar::from(rand::RngCore::next_u64(&mut rng)));
+        let words = [(); 8].map(|()| Scalar::from(rand::Rng::next_u64(&mut rng)));
         assert!(scalar(1) == evaluate(&words, Scalar::from(u64::MAX).plus(Scalar::ONE)));
     }
 

@@ -146,7 +146,7 @@ pub fn ceremony_id(initiator: &KeyText, message: &impl Encode, seed: CeremonyId)
     let subject = owner_hash(&[message]);
     let mut id = [0; 24];
     let parts = [asker.as_slice(), subject.as_slice(), &seed.0];
-    for (to, from) in id.chunks_exact_mut(8).zip(parts) {
+    for (to, from) in id.as_chunks_mut::<8>().0.iter_mut().zip(parts) {
         to.copy_from_slice(from.get(..8).unwrap_or(&[0; 8]));
     }
     CeremonyId(id)

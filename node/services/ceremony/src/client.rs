@@ -128,7 +128,7 @@ impl Operators {
                 .map_err(text::unopened)
                 .with_context(|| format!("cannot read {}", path.display()))?;
         }
-        let tls = Some(common::tls::client(trust.ca_file)?).filter(|_| !trust.insecure);
+        let tls = (!trust.insecure).then_some(common::tls::client(trust.ca_file)?);
         let client = || http::client_with(tls.clone()).connect_timeout(TIMEOUT);
         let unmade = |error| usage(format!("cannot create the HTTPS client: {}", http::cause(&error)));
         let proxy = known.values().find_map(|(_, url)| http::proxy_for(url));

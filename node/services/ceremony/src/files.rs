@@ -16,7 +16,7 @@ use dkg::terms::{Deposit, DepositError};
 use keyshares::file::{Data, OperatorEntry, Payload};
 use keyshares::verify::VerifyError;
 use keyshares::{Item, Keyshares, ShareBlob};
-use rand::RngCore;
+use rand::Rng;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 

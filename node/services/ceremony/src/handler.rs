@@ -20,7 +20,7 @@ use dkg::requests::OwnerRequest;
 use dkg::terms::Deposit;
 use keyshares::Keyshares;
 use parking_lot::Mutex;
-use rand::RngCore;
+use rand::Rng;
 use staking::chain::accounts::Accounts;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;

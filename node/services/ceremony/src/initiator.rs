@@ -17,7 +17,7 @@ use dkg::terms::Terms;
 use futures::future::join_all;
 use futures::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use parking_lot::Mutex;
-use rand::RngCore;
+use rand::Rng;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use types::OperatorId;

@@ -66,8 +66,15 @@ pub fn proxy_for(url: &Url) -> Option<(&'static str, reqwest::Proxy)> {
     let set = |name| Some((name, std::env::var(name).ok().filter(|value| !value.is_empty())?));
     let (name, address) =
         ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy"].into_iter().find_map(set)?;
-    let proxy = reqwest::Proxy::https(address).ok()?.no_proxy(reqwest::NoProxy::from_env());
+    let proxy = proxy_at(&address)?.no_proxy(reqwest::NoProxy::from_env());
     (!is_local(url)).then_some((name, proxy))
+}
+
+/// `None` if no client can use the address, such as the `socks://` that desktops set.
+fn proxy_at(address: &str) -> Option<reqwest::Proxy> {
+    let proxy = reqwest::Proxy::https(address).ok()?;
+    // Only building a client checks the scheme.
+    client_with(None).proxy(proxy.clone()).build().is_ok().then_some(proxy)
 }
 
 /// Whether the URL's host is a loopback host.
@@ -124,6 +131,12 @@ mod tests {
         let (answer, _open) =
             tokio::join!(tokio::time::timeout(Duration::from_secs(60), asking), server.accept());
         answer.expect("the connection is given up").unwrap_err();
+    }
+
+    #[test]
+    fn a_proxy_that_no_client_can_use_is_left_out() {
+        let addresses = ["http://127.0.0.1:3128", "127.0.0.1:3128", "socks://127.0.0.1:1080"];
+        assert_eq!(addresses.map(|address| proxy_at(address).is_some()), [true, true, false]);
     }
 
     #[test]

@@ -55,7 +55,8 @@ impl<'a> ShareBlob<'a> {
 
     /// The encrypted shares.
     pub fn ciphertexts(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
-        self.ciphertexts.chunks_exact(CIPHERTEXT_LEN)
+        let (ciphertexts, _) = self.ciphertexts.as_chunks::<CIPHERTEXT_LEN>();
+        ciphertexts.iter().map(|ciphertext| ciphertext.as_slice())
     }
 }
 

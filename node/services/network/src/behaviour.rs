@@ -1,6 +1,8 @@
 //! The swarm's behaviour: the gate and the limits first, so that a refused connection never reaches the
 //! protocols.
 
+#![expect(unreachable_code, reason = "`NetworkBehaviour` is derived for parts that have no events")]
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -56,7 +56,7 @@ pub use batch::Batch;
 pub use error::{StoreError, remedy};
 pub use head::{FileId, Generation};
 pub use migrations::{DatabaseFile, HistoryTable, JournalTable, RegistryTable, Row, Table};
-pub use redb::StorageBackend;
+pub use redb::{BackendError, StorageBackend};
 pub use redb_file::{RedbFile, Transaction};
 pub use sled_file::SledFile;
 

@@ -1,6 +1,6 @@
 //! The fuzzer's bytes as a sequence of choices, for targets that drive a state machine.
 
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// Inputs are cut to this length, so that one run stays short.

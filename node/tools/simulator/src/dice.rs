@@ -1,6 +1,6 @@
 //! Random numbers from a seed, the same on every platform.
 
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 pub struct Dice(ChaCha8Rng);

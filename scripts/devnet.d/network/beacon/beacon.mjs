@@ -2,7 +2,6 @@
 // with an in-memory database, no p2p and the fork choice of ../shims. It judges signatures, duties, inclusion,
 // justification and finality by itself.
 import { exitOnSignal } from "../../lib/exit.mjs";
-import "./promises.mjs";
 import { mkdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";

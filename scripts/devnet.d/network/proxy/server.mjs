@@ -189,7 +189,7 @@ function forward(from, to, link, see) {
     }
     see(bytes, micros);
   };
-  from.on("data", (bytes) => link.carry(() => pass(bytes)));
+  from.on("data", (/** @type {Buffer} */ bytes) => link.carry(() => pass(bytes)));
   from.on("end", () => link.carry(() => to.end()));
   from.on("error", () => to.destroy());
 }

@@ -18,7 +18,7 @@ fn watch() -> SubnetMonitor {
 /// A subnet with a vote in every slot, whose fellows were last heard in slot `heard`.
 fn facts(now: u64, heard: u64, unheard: SubnetSilence) -> SubnetSample {
     let (due, heard) = (Some(Slot(now.saturating_sub(3))), Some(Slot(heard.min(now))));
-    let (fellows, unheard) = ([2, 3, 4].map(OperatorId).into(), Some(unheard).filter(|_| heard < due));
+    let (fellows, unheard) = ([2, 3, 4].map(OperatorId).into(), (heard < due).then_some(unheard));
     let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(7).unwrap() };
     SubnetSample { topic, hearing: SubnetActivity { fellows, due, heard, unheard }, peers: WELL_CONNECTED }
 }

@@ -139,7 +139,7 @@ impl Accounting {
         let (mut client, mut sets) = (None, registry.sets());
         let (mut resume, mut pause, mut activity) = (0, 1, registry.activity());
         sets.mark_changed();
-        for round in 1_u64.. {
+        for round in 1..=u64::MAX {
             tokio::time::sleep(Duration::from_millis(rules.slot_millis())).await;
             if configured.has_changed().unwrap_or(false) {
                 (urls, client) = (configured.borrow_and_update().clone().into_iter().cycle(), None);

@@ -32,7 +32,7 @@ impl Overview {
     /// Runs the status checks once per slot and stores their results, in an endless loop.
     pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: SentSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
-        for checks_run in 1_u64.. {
+        for checks_run in 1..=u64::MAX {
             // By mid-slot the attestations are normally done, and a new epoch's duties have been fetched.
             self.clock.sleep_to_mid_next_slot().await;
             let hang = context.signer.stalled_write_error();

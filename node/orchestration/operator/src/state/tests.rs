@@ -7,7 +7,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 use beacon::{Validator, ValidatorStatus};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use registry::{Member, SharedMap, ValidatorRow, ValidatorSet};
 use test_support::rules::{chain_rules, mainnet};
 use types::{

@@ -15,7 +15,7 @@ use vault::{RemoteSigning, Request, Watermarks};
 use super::signing::{EXIT, SLOT};
 use super::*;
 use crate::SignerError;
-use crate::wire::{Ciphertext, Load, MAX_FRAME, SignRequest, WireRequest, WireResponse, batch};
+use crate::wire::{Ciphertext, Load, MAX_FRAME, ShareToLoad, SignRequest, WireRequest, WireResponse, batch};
 
 fn fresh() -> Running {
     Running::over_tls(service(in_memory(), 2))
@@ -119,6 +119,31 @@ fn every_bad_ciphertext_gets_the_same_answer() {
     ] {
         assert_eq!(check(bad), WireResponse::Accepted(false));
     }
+}
+
+/// A lock that is never fair lets the batch take it again and again.
+#[test]
+fn a_batch_of_bad_shares_does_not_hold_up_another_node() {
+    let signer = fresh();
+    let [mut loading, mut checking] = [(); 2].map(|()| signer.target.open(&chain()).unwrap());
+    let ciphertext = |bytes| Ciphertext { share: share(1).share, bytes: ByteList::new(bytes).unwrap() };
+    let bad = |_| ShareToLoad {
+        validator: share(1).validator,
+        ciphertext: ciphertext(vec![1; 256]),
+        source: Epoch(0),
+        target: Epoch(0),
+        slot: Slot(0),
+    };
+    let check = WireRequest::Check(ciphertext(encrypted(1).ciphertext));
+    let load = WireRequest::Load(Load { unix_millis: unix_millis(), shares: batch((0..128).map(bad)) });
+    let load = std::thread::spawn(move || loading.call(&load));
+    // The batch sleeps for over a second, and the first checks could come before it.
+    std::thread::sleep(Duration::from_millis(200));
+    for _ in 0..5 {
+        assert_eq!(checking.call(&check).unwrap(), WireResponse::Accepted(true));
+    }
+    assert!(!load.is_finished(), "the checks waited for the whole batch");
+    load.join().unwrap().unwrap();
 }
 
 #[test]

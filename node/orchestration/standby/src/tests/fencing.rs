@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use operator::{Lease as _, SlotClaim};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use vault::rules::is_slashable_pair;
 
 use super::*;

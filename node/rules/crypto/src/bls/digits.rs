@@ -35,7 +35,7 @@ impl Digits {
             [*key, Scalar::ZERO.minus(*key)].map(|scalar| Zeroizing::new(scalar.to_le_bytes()));
         let is_even = mask_of(own[0] & 1 == 0);
         let mut number = Zeroizing::new([0u64; 4]);
-        let chunks = own.chunks_exact(8).zip(opposite.chunks_exact(8));
+        let chunks = own.as_chunks::<8>().0.iter().zip(opposite.as_chunks::<8>().0);
         // Highest limb first, for division.
         for (limb, (own, opposite)) in number.iter_mut().rev().zip(chunks) {
             *limb = select(is_even, limb_of(opposite), limb_of(own));

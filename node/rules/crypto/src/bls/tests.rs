@@ -5,7 +5,7 @@ use super::*;
 use crate::field::Scalar;
 use blst::MultiPoint;
 use proptest::prelude::*;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 use std::sync::LazyLock;
 use types::{PublicKeyBytes, Root, SignatureBytes};

@@ -224,7 +224,7 @@ fn scrypt_params(n: u64, r: u32, p: u32) -> Result<scrypt::Params, KeystoreError
     if r.saturating_mul(p) > MAX_SCRYPT_BLOCKS {
         return Err(KeystoreError::Limits("r * p"));
     }
-    scrypt::Params::new(log_n, r, p, KEY_LEN).map_err(|_| KeystoreError::Limits("n * r"))
+    scrypt::Params::new(log_n, r, p).map_err(|_| KeystoreError::Limits("n * r"))
 }
 
 fn checksum(key: &[u8; KEY_LEN], ciphertext: &[u8]) -> digest::Digest {

@@ -10,9 +10,9 @@ use aws_lc_rs::rsa::{KeySize, Pkcs1PrivateDecryptingKey, PrivateDecryptingKey};
 use aws_lc_rs::signature::{KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use pkcs8::der::asn1::AnyRef;
+use pkcs8::der::asn1::{AnyRef, OctetStringRef};
 use pkcs8::der::{Decode as _, Encode as _, SliceReader};
-use pkcs8::{AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfo};
+use pkcs8::{AlgorithmIdentifierRef, ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
 /// The PEM label of PKCS#1, which all SSV clients read.
@@ -75,9 +75,9 @@ impl OperatorPrivateKey {
 
     fn from_pkcs8(der: &[u8]) -> Result<Self, RsaError> {
         // Bytes after the key are ignored, as in OpenSSL.
-        let info = SliceReader::new(der).and_then(|mut reader| PrivateKeyInfo::decode(&mut reader));
+        let info = SliceReader::new(der).and_then(|mut reader| PrivateKeyInfoRef::decode(&mut reader));
         let info = info.ok().filter(|info| info.algorithm == RSA_ENCRYPTION);
-        Self::from_pkcs1(Zeroizing::new(info.ok_or(RsaError::Key)?.private_key.to_vec()))
+        Self::from_pkcs1(Zeroizing::new(info.ok_or(RsaError::Key)?.private_key.as_bytes().to_vec()))
     }
 
     fn from_pkcs1(pkcs1: Zeroizing<Vec<u8>>) -> Result<Self, RsaError> {
@@ -90,7 +90,8 @@ impl OperatorPrivateKey {
             });
         };
         let public = OperatorPublicKey::from_der(signing.public_key().as_ref())?;
-        let der = PrivateKeyInfo::new(RSA_ENCRYPTION, &pkcs1).to_der().map_err(|_| RsaError::Key)?;
+        let octets = OctetStringRef::new(&pkcs1).map_err(|_| RsaError::Key)?;
+        let der = PrivateKeyInfoRef::new(RSA_ENCRYPTION, octets).to_der().map_err(|_| RsaError::Key)?;
         let decrypting = PrivateDecryptingKey::from_pkcs8(&Zeroizing::new(der))
             .map_err(|_| RsaError::Key)
             .and_then(|key| Pkcs1PrivateDecryptingKey::new(key).map_err(|_| RsaError::Key))?;

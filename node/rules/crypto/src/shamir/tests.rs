@@ -1,7 +1,7 @@
 //! A split that was computed apart from this code, and splits of every committee size.
 
 use super::*;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 
 fn scalar(text: &str) -> Scalar {

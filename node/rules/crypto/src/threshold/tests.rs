@@ -5,7 +5,7 @@ use crate::bls::{HashedRoot, PublicKey, SecretKey, Signature, sign};
 use crate::field::Scalar;
 use crate::shamir::split;
 use proptest::prelude::*;
-use rand::{CryptoRng, RngCore, SeedableRng};
+use rand::{CryptoRng, Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 use std::collections::HashMap;
 use types::{OperatorId, Root, SignatureBytes};

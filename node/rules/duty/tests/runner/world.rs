@@ -16,7 +16,7 @@ use duty::{
 };
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
 use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use types::beacon::block::contents::BeaconBlock;
 use types::beacon::gloas::body::BodyGloas;
 use types::beacon::gloas::payload::ExecutionPayloadEnvelope;

@@ -93,27 +93,27 @@ impl Disk {
 }
 
 impl StorageBackend for Disk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.backend.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.backend.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.backend.set_len(len).inspect_err(|_| self.pending().refused_len = len)?;
         self.reserve(len);
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut pending = self.pending();
         let mut pages = std::mem::take(&mut pending.unsynced);
         self.backend.sync_data().inspect_err(|_| pending.in_doubt.append(&mut pages))
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let end = offset.saturating_add(u64::try_from(data.len()).map_err(io::Error::other)?);
         let mut pending = self.pending();
         pending.unsynced.extend(offset / PAGE..end.div_ceil(PAGE));
@@ -121,7 +121,7 @@ impl StorageBackend for Disk {
     }
 
     /// Releases the engine's own locks; the file stays open.
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.backend.close()
     }
 

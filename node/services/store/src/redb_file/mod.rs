@@ -88,8 +88,7 @@ fn open_created(path: PathBuf, file: DatabaseFile, lock: FileLock) -> Result<(Di
     let handle = File::options().read(true).write(true).open(&path).map_err(failed)?;
     // The previous process may have ended after a failed sync.
     page_cache::reload(&handle);
-    let backend =
-        FileBackend::new(handle.try_clone().map_err(failed)?).map_err(|error| open_failed(file, error))?;
+    let backend = FileBackend::new(handle.try_clone().map_err(failed)?);
     let disk = Disk::new(backend).reserving(handle.try_clone().map_err(failed)?);
     Ok((disk, OpenFile { path, handle, inode: (found.dev(), found.ino()), lock }))
 }

@@ -75,7 +75,7 @@ fn used_offsets(path: &Path, count: usize) -> Vec<u64> {
     let bytes = fs::read(path).unwrap();
     let used: Vec<u64> = (0u64..)
         .step_by(16)
-        .zip(bytes.chunks_exact(16))
+        .zip(bytes.as_chunks::<16>().0)
         .filter(|(_, chunk)| chunk.iter().any(|byte| *byte != 0))
         .map(|(offset, _)| offset)
         .collect();

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use migrations::{HistoryTable, JournalTable, Row};
 
 use crate::faulty_disk::FaultyDisk;
-use crate::{Batch, HistoryDb, JournalDb, StorageBackend, StoreError};
+use crate::{BackendError, Batch, HistoryDb, JournalDb, StorageBackend, StoreError};
 
 /// A disk behind a page cache that behaves as that of Linux: a failed sync drops its writes, and they stay
 /// readable.
@@ -39,32 +39,34 @@ impl CachedDisk {
 }
 
 impl StorageBackend for CachedDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.get().cache.len().try_into().unwrap())
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let (mut disk, at) = (self.get(), usize::try_from(offset).unwrap());
         disk.bytes_read += out.len();
-        out.copy_from_slice(disk.cache.get(at..at + out.len()).ok_or(io::ErrorKind::UnexpectedEof)?);
+        out.copy_from_slice(
+            disk.cache.get(at..at + out.len()).ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?,
+        );
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let (mut disk, len) = (self.get(), usize::try_from(len).unwrap());
         if disk.is_full && len > disk.cache.len() {
-            return Err(io::ErrorKind::StorageFull.into());
+            return Err(io::Error::from(io::ErrorKind::StorageFull).into());
         }
         disk.cache.resize(len, 0);
         disk.platter.resize(len, 0);
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let disk = &mut *self.get();
         let dirty = std::mem::take(&mut disk.dirty);
         if disk.fails_to_sync {
-            return Err(io::Error::other("input/output error"));
+            return Err(io::Error::other("input/output error").into());
         }
         for range in dirty.into_iter().filter(|range| range.end <= disk.cache.len()) {
             disk.platter[range.clone()].copy_from_slice(&disk.cache[range]);
@@ -72,7 +74,7 @@ impl StorageBackend for CachedDisk {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let (mut disk, at) = (self.get(), usize::try_from(offset).unwrap());
         disk.cache[at..at + data.len()].copy_from_slice(data);
         disk.dirty.push(at..at + data.len());

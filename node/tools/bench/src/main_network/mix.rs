@@ -22,7 +22,7 @@
 use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use types::{
     ByteList, DomainType, Encode, List, MessageId, MsgType, NetworkRules, OperatorId,
     PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, PublicKeyBytes, QbftMessage,

@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use types::rules::{BeaconGenesis, BeaconSpec};
 use types::{
     ChainRules, CommitteeId, ForkVersion, NetworkRules, OperatorId, PublicKeyBytes, Root, Slot,

@@ -1,7 +1,7 @@
 //! Values from a seed.
 
 use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use sha2::{Digest, Sha256};
 use types::{
     Address, ByteList, CommitteeId, CommitteeIndex, DomainType, Encode, Epoch, List, MessageId, OperatorId,

@@ -8,7 +8,7 @@ use conformance::report::Outcome;
 use conformance::suite::{Archive, Suite};
 use conformance::{data_types, exceptions, load, qbft, runners};
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use test_support::vectors;

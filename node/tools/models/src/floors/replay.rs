@@ -4,8 +4,8 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use crypto::bls::SecretKey;
-use redb::StorageBackend;
 use redb::backends::InMemoryBackend;
+use redb::{BackendError, StorageBackend};
 use store::HistoryDb;
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::{AttestationData, BeaconBlockHeader};
@@ -65,28 +65,28 @@ impl Disk {
 }
 
 impl StorageBackend for Disk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.0.0.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.0.0.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.0.0.set_len(len)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         if matches!(self.failing(), Failing::SyncAfter { commit } if commit != self.current_commit()) {
-            return Err(io::Error::other("told to fail"));
+            return Err(io::Error::other("told to fail").into());
         }
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         if self.failing() == Failing::Writes {
-            return Err(io::Error::other("told to fail"));
+            return Err(io::Error::other("told to fail").into());
         }
         self.0.0.write(offset, data)
     }

@@ -201,7 +201,7 @@ pub fn subscribe() -> mpsc::Receiver<BeaconEvent> {
     for (place, node) in world::with(|world| world.beacon_nodes()).into_iter().enumerate() {
         let (events, seen) = (events.clone(), Rc::clone(&seen));
         executor::spawn(async move {
-            for slot in world::with(|world| world.head_at(&node, i64::MAX)).max(-8) + 1.. {
+            for slot in world::with(|world| world.head_at(&node, i64::MAX)).max(-8) + 1..=i64::MAX {
                 let Ok(arrival) = u64::try_from(world::with(|world| world.arrival_ms(&node, slot))) else {
                     continue;
                 };

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use ::rand::distr::{Distribution, StandardUniform};
-use ::rand::{Rng, SeedableRng};
+use ::rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::executor::draw;

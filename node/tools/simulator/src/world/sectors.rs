@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
-use store::StorageBackend;
+use store::{BackendError, StorageBackend};
 
 use crate::dice::Dice;
 
@@ -49,33 +49,39 @@ fn index(offset: u64) -> io::Result<usize> {
 }
 
 impl StorageBackend for Device {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.state().bytes.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let at = index(offset)?;
-        out.copy_from_slice(self.state().bytes.get(at..at + out.len()).ok_or(io::ErrorKind::UnexpectedEof)?);
+        out.copy_from_slice(
+            self.state()
+                .bytes
+                .get(at..at + out.len())
+                .ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?,
+        );
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.state().bytes.resize(index(len)?, 0);
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut state = self.state();
         if state.fails_to_sync {
-            return Err(io::Error::other("input/output error"));
+            return Err(io::Error::other("input/output error").into());
         }
         state.replaced.clear();
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let (state, at) = (&mut *self.state(), index(offset)?);
-        let place = state.bytes.get_mut(at..at + data.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
+        let place =
+            state.bytes.get_mut(at..at + data.len()).ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
         state.replaced.extend((at..).step_by(SECTOR).zip(place.chunks(SECTOR).map(<[u8]>::to_vec)));
         place.copy_from_slice(data);
         Ok(())

@@ -81,7 +81,7 @@ pub fn before(
     behind: Rpc,
     hook: impl Fn(&str, &mut Value) -> Option<Value> + Send + Sync + 'static,
 ) -> (String, Arc<Faults>) {
-    let takes_one = |left: &AtomicU32| left.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok();
+    let takes_one = |left: &AtomicU32| left.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok();
     let faults = Arc::new(Faults::default());
     let switches = Arc::clone(&faults);
     let url = super::serve(move |method, params| {

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use network::{Network, NetworkEvent, NetworkHandle, PeerRecord, PeerState, Topic, Verdict};
-use rand::RngCore;
+use rand::Rng;
 use testkit::outsider::{Arguments, network_key};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use futures::{StreamExt as _, stream};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Order, Refusal, Running, Script, Shared};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use contracts_abi::RegistryEvent;
-use rand::Rng;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use registry::{Member, OperatorRow, OwnerRow, ShareBlob, ValidatorRow};
 use sha2::{Digest as _, Sha256};

@@ -57,7 +57,7 @@ pub(crate) async fn check(
         Ok(stored) => stored,
         Err(refusal) => {
             let findings = keys.iter().map(|_| shares::not_known("see `databases`")).collect();
-            return StartupForecast { databases: Some(refusal), findings, ..StartupForecast::default() };
+            return StartupForecast { databases: Some(*refusal), findings, ..StartupForecast::default() };
         }
     };
     let databases = stored.as_ref().map(|stored| {
@@ -85,7 +85,7 @@ async fn inspect(
     config: &NodeConfig,
     rules: &NetworkRules,
     keys: Option<&Keys>,
-) -> Result<Option<Stored>, Finding> {
+) -> Result<Option<Stored>, Box<Finding>> {
     let dir = &config.data_dir;
     let names = ["history.redb", "registry", "journal"];
     if names.iter().all(|name| matches!(dir.join(name).try_exists(), Ok(false))) {
@@ -94,10 +94,10 @@ async fn inspect(
     let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
         Exit::Ok | Exit::Failed if !is_content_error(error) => {
             let advice = "run this as the node's user, with room for a copy of the databases in TMPDIR";
-            Grade::Skipped.of("databases", text, advice).with_exit(Exit::Failed)
+            Box::new(Grade::Skipped.of("databases", text, advice).with_exit(Exit::Failed))
         }
         exit @ (Exit::Ok | Exit::Failed | Exit::Usage | Exit::Decide) => {
-            Grade::Failed.of("databases", text, "the node will not start").with_exit(exit)
+            Box::new(Grade::Failed.of("databases", text, "the node will not start").with_exit(exit))
         }
     };
     let private = Permissions::from_mode(0o700);

@@ -1,6 +1,6 @@
 //! Many validators: interrupted runs, and batches that are prepared ahead.
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::*;
 

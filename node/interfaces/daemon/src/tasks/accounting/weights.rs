@@ -126,7 +126,7 @@ impl Accounting {
         let (mut sets, mut own, mut timetable) = (registry.sets(), Members::new(), ReadSchedule::default());
         let slot = Duration::from_millis(rules.slot_millis());
         sets.mark_changed();
-        for round in 0_u64.. {
+        for round in 0..=u64::MAX {
             tokio::time::sleep(slot).await;
             if registry.status().block_time.is_none() {
                 continue;

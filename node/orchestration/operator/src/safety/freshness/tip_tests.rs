@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use registry::BlockRef;
 use test_support::rules::chain_rules;
 use types::{Epoch, NetworkRules, Root};

@@ -198,7 +198,7 @@ impl Router {
             }
             let newest: &[Id] = ids.get(..MAX_IDS).unwrap_or(&ids);
             let control = Control::ihave(self.names.name(topic), newest);
-            for id in others.choose_multiple(&mut rand::rng(), LAZY.max(others.len() / 4)).chain(newcomers) {
+            for id in others.sample(&mut rand::rng(), LAZY.max(others.len() / 4)).chain(newcomers) {
                 let rpcs = rpcs.entry(*id).or_default();
                 match rpcs.last_mut() {
                     Some(last) if last.len() + control.len() <= RPC_BYTES => last.append(&control),

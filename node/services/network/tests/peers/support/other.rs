@@ -1,6 +1,8 @@
 //! A peer of another implementation, driven by hand: plain gossipsub on subnet 114, and the answer to a
 //! handshake.
 
+#![expect(unreachable_code, reason = "`NetworkBehaviour` is derived for parts that have no events")]
+
 use std::io;
 
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, StreamExt};

@@ -105,7 +105,7 @@ impl Armer for Vault {
 
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         if arming == Arming::Anew
-            && self.refusals.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok()
+            && self.refusals.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok()
         {
             return Err("the signing history is stopped".into());
         }

@@ -20,7 +20,7 @@ pub const DRAWS: usize = 100_000;
 
 /// Operator 1 and others of these, ascending.
 pub fn draw(size: usize, others: RangeInclusive<u64>, rng: &mut ChaCha20Rng) -> Vec<u64> {
-    let mut members = others.choose_multiple(rng, size.saturating_sub(1));
+    let mut members = others.sample(rng, size.saturating_sub(1));
     members.push(1);
     members.sort_unstable();
     members

@@ -9,7 +9,7 @@ use alloy_primitives::{hex, keccak256};
 use anyhow::{Context, Result};
 use bench::main_network::{Strangers, cache};
 use rand_chacha::ChaCha20Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 use registry::{BlockRef, Member, OperatorRow, OwnerRow, ValidatorRow};
 use ssz::Encode;
 use store::{Batch, RegistryDb, RegistryTable};
