@@ -3,14 +3,14 @@
 use std::fmt;
 
 use alloy_primitives::{Address, B256, U256, keccak256};
-use ethers_core::k256::ecdsa::SigningKey;
 use ethers_core::types::transaction::eip2718::TypedTransaction;
 use ethers_core::types::{Eip1559TransactionRequest, H256, NameOrAddress, Signature, TransactionRequest};
 use ethers_core::utils::rlp::Rlp;
-use ethers_core::utils::secret_key_to_address;
+// Not the older one that ethers exports, whose arithmetic may branch on a key.
+use k256::ecdsa::SigningKey;
 
 use crate::call::Call;
-use crate::convert::{from_ethers_address, to_ethers_address, to_ethers_u256};
+use crate::convert::{to_ethers_address, to_ethers_u256};
 
 /// What the sender pays for gas, in wei.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -115,13 +115,13 @@ impl Signer {
     /// The account.
     #[must_use]
     pub fn address(&self) -> Address {
-        from_ethers_address(secret_key_to_address(&self.0))
+        let point = self.0.verifying_key().to_sec1_point(false);
+        Address::from_raw_public_key(&point.as_bytes()[1..])
     }
 
     /// Signs a hash, with the low `s` of EIP-2. `v` is `even_v` plus the recovery id.
     pub(crate) fn sign_hash(&self, hash: H256, even_v: u64) -> Result<Signature, SignError> {
-        let (signature, id) =
-            self.0.sign_prehash_recoverable(hash.as_bytes()).map_err(|_| SignError::Failed)?;
+        let (signature, id) = self.0.sign_prehash_recoverable(hash.as_bytes());
         let (r, s) = signature.split_bytes();
         let [r, s] = [r, s].map(|bytes| ethers_core::types::U256::from_big_endian(&bytes));
         Ok(Signature { r, s, v: even_v.checked_add(u64::from(id.to_byte())).ok_or(SignError::Failed)? })
@@ -177,6 +177,7 @@ mod tests {
     use ethers_core::types::Bytes;
 
     use super::*;
+    use crate::convert::from_ethers_address;
 
     fn transfer(fees: Fees) -> Transaction {
         Transaction {

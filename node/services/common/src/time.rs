@@ -5,6 +5,8 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use time::UtcDateTime;
+
 /// The end of the year 9999: later moments cannot be formatted.
 const LAST_MILLIS: u64 = 253_402_300_799_999;
 
@@ -36,8 +38,9 @@ pub fn unix_micros() -> u64 {
 /// Formats as ISO 8601 in UTC with milliseconds, such as `2023-12-10T09:46:49.972Z`. Clamps to the end of the
 /// year 9999.
 pub fn iso8601(unix_millis: u64) -> String {
-    let moment = UNIX_EPOCH + Duration::from_millis(unix_millis.min(LAST_MILLIS));
-    humantime::format_rfc3339_millis(moment).to_string()
+    let moment = UtcDateTime::UNIX_EPOCH + Duration::from_millis(unix_millis.min(LAST_MILLIS));
+    let (hour, minute, second, millis) = moment.as_hms_milli();
+    format!("{}T{hour:02}:{minute:02}:{second:02}.{millis:03}Z", moment.date())
 }
 
 #[cfg(test)]

@@ -68,9 +68,9 @@ pub(super) fn is_stray(letter: char) -> bool {
 
 /// Parses `300ms`, `0.5s` or `1m30s`, if it is a whole number of ms.
 pub(super) fn millis(text: &str) -> Option<u64> {
-    // The library panics if the seconds overflow, which takes a longer text.
-    let text = Some(text.trim()).filter(|text| text.len() <= 16)?;
-    let duration = humantime::parse_duration(text).ok()?;
+    let span: jiff::Span = text.trim().parse().ok()?;
+    let duration = span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()?;
+    let duration = std::time::Duration::try_from(duration).ok()?;
     u64::try_from(duration.as_millis()).ok().filter(|_| duration.subsec_nanos().is_multiple_of(1_000_000))
 }
 
