@@ -1,5 +1,6 @@
 // The previous release, made of this repository's history by its own scripts.
 import { existsSync, mkdirSync } from "node:fs";
+import { machine } from "node:os";
 import path from "node:path";
 import { runVisibly } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
@@ -26,5 +27,7 @@ export async function buildPrevious() {
 
 /** @param {string} out the directory for its Debian package */
 export async function packPrevious(out) {
-  await run("env", `SOURCE_DATE_EPOCH=${await buildPrevious()}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
+  // Its script would find the libgcc of a GCC from elsewhere, which no package owns.
+  const libraries = `LD_LIBRARY_PATH=/lib/${machine()}-linux-gnu`;
+  await run("env", libraries, `SOURCE_DATE_EPOCH=${await buildPrevious()}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
 }
