@@ -1,16 +1,18 @@
 //! The public networks, as data. Source: `ssv networkconfig/*.go`; chain ids from the chains themselves.
 //!
-//! Boole is scheduled on none of them. Its domain is published for mainnet; for hoodi and sepolia it follows
-//! from the ranges that the Go node's comments reserve.
+//! Boole is scheduled on none of them. Glamsterdam has passed on hoodi and sepolia.
 
 use alloy_primitives::{Address, address};
 
-use super::{ForkSchedule, NetworkRules, PeerLimits, RoundTimeouts, RulesError};
+use super::{Deployment, ForkSchedule, Glamsterdam, NetworkRules, PeerLimits, RoundTimeouts, RulesError};
 use crate::ids::{DomainType, Epoch};
 use crate::preset::PresetName;
 
 /// discv5 protocol id of every public network: "ssvdv5".
 pub(super) const DISCOVERY_PROTOCOL_ID: [u8; 6] = *b"ssvdv5";
+
+/// The only entry of SSV's own gas limit schedule, on every public network.
+pub(super) const GLAMSTERDAM_GAS_LIMIT: u64 = 200_000_000;
 
 /// One public network.
 pub(super) struct Row {
@@ -18,10 +20,19 @@ pub(super) struct Row {
     chain_id: u64,
     contract: Address,
     deploy_block: u64,
+    pub(super) genesis_time: u64,
+    pub(super) glamsterdam: Glamsterdam,
     total_ethereum_validators: u64,
     pub(super) alan: DomainType,
     pub(super) boole: DomainType,
     bootnodes: &'static [&'static str],
+}
+
+impl Row {
+    /// The public network that has this contract.
+    pub(super) fn of(deployment: Deployment) -> Option<&'static Self> {
+        ROWS.iter().find(|row| row.chain_id == deployment.chain_id && row.contract == deployment.contract)
+    }
 }
 
 const HOODI: u64 = 560_048;
@@ -32,6 +43,8 @@ pub(super) const ROWS: &[Row] = &[
         chain_id: 1,
         contract: address!("0xDD9BC35aE942eF0cFa76930954a156B3fF30a4E1"),
         deploy_block: 17_507_487,
+        genesis_time: 1_606_824_023,
+        glamsterdam: Glamsterdam::WithGloas(Epoch(505_600)),
         total_ethereum_validators: 1_064_860,
         alan: DomainType([0, 0, 0, 1]),
         boole: DomainType([0, 0, 0, 2]),
@@ -45,11 +58,13 @@ pub(super) const ROWS: &[Row] = &[
     Row {
         name: "hoodi",
         chain_id: HOODI,
-        contract: address!("0x58410Bef803ECd7E63B23664C586A6DB72DAf59c"),
-        deploy_block: 1_065,
+        contract: address!("0x80b1D93D1b27d0C2f6Bf11F8A29337537De575d2"),
+        deploy_block: 4_186_799,
+        genesis_time: 1_742_213_400,
+        glamsterdam: Glamsterdam::At(Epoch(143_616)),
         total_ethereum_validators: 1_107_955,
-        alan: DomainType([0, 0, 5, 3]),
-        boole: DomainType([0, 0, 5, 4]),
+        alan: DomainType([0, 0, 5, 5]),
+        boole: DomainType([0, 0, 5, 6]),
         bootnodes: &[
             "enr:-Ja4QIKlyNFuFtTOnVoavqwmpgSJXfhSmhpdSDOUhf5-FBr7bBxQRvG6VrpUvlkr8MtpNNuMAkM33AseduSaOhd9IeWGAZWjRbnvgmlkgnY0gmlwhCNVVTCJc2VjcDI1NmsxoQNTTyiJPoZh502xOZpHSHAfR-94NaXLvi5J4CNHMh2tjoNzc3YBg3RjcIITioN1ZHCCD6I",
         ],
@@ -59,6 +74,8 @@ pub(super) const ROWS: &[Row] = &[
         chain_id: 11_155_111,
         contract: address!("0x261419B48F36EdF420743E9f91bABF4856e76f99"),
         deploy_block: 7_795_814,
+        genesis_time: 1_655_733_600,
+        glamsterdam: Glamsterdam::At(Epoch(353_024)),
         total_ethereum_validators: 1_781,
         alan: DomainType([0, 0, 5, 0x69]),
         boole: DomainType([0, 0, 5, 0x6a]),
@@ -108,6 +125,9 @@ impl NetworkRules {
             discovery_protocol_id: DISCOVERY_PROTOCOL_ID,
             bootnodes: row.bootnodes.iter().map(|&enr| enr.to_owned()).collect(),
             forks: ForkSchedule::new(row.alan, Some((row.boole, Epoch::FAR_FUTURE)))?,
+            glamsterdam: row.glamsterdam,
+            genesis_time: Some(row.genesis_time),
+            glamsterdam_gas_limit: Some(GLAMSTERDAM_GAS_LIMIT),
             timeouts: RoundTimeouts::PUBLIC,
             peers: PeerLimits::PUBLIC,
         })

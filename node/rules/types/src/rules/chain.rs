@@ -12,7 +12,7 @@ use crate::role::{RunnerRole, SsvFork};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ChainRules {
-    /// The network.
+    /// The network, with this beacon chain's genesis time and date of Glamsterdam.
     pub network: Arc<NetworkRules>,
     /// Its beacon chain.
     pub beacon: Arc<BeaconSpec>,
@@ -57,7 +57,7 @@ impl ChainRules {
     ///
     /// # Errors
     /// [`RulesError::SpecMismatch`]: the beacon node serves another network.
-    pub fn new(network: Arc<NetworkRules>, beacon: Arc<BeaconSpec>) -> Result<Self, RulesError> {
+    pub fn new(mut network: Arc<NetworkRules>, beacon: Arc<BeaconSpec>) -> Result<Self, RulesError> {
         let mismatch = |key, got: String, expected: String| RulesError::SpecMismatch { key, got, expected };
         if beacon.preset != network.preset {
             return Err(mismatch("PRESET_BASE", beacon.preset.to_string(), network.preset.to_string()));
@@ -69,7 +69,20 @@ impl ChainRules {
         if let Some(chain_id) = beacon.deposit_chain_id.filter(|id| *id != network.chain_id) {
             return Err(mismatch("DEPOSIT_CHAIN_ID", chain_id.to_string(), network.chain_id.to_string()));
         }
+        let dated = Arc::make_mut(&mut network);
+        dated.genesis_time = Some(beacon.genesis.genesis_time);
+        dated.glamsterdam = dated.glamsterdam.on(&beacon);
         Ok(Self { network, beacon })
+    }
+
+    /// The gas limit that is scheduled for an epoch's proposer preferences. On a public network that is SSV's
+    /// own, because all operators must sign the same whatever their beacon nodes say.
+    #[must_use]
+    pub fn scheduled_gas_limit(&self, epoch: Epoch) -> Option<u64> {
+        match self.network.glamsterdam_gas_limit {
+            Some(gas_limit) => self.network.glamsterdam.has_begun(epoch).then_some(gas_limit),
+            None => self.beacon.gas_limits.at(epoch),
+        }
     }
 
     /// Unix milliseconds of the start of a slot; saturates for slots that never come.

@@ -1,12 +1,13 @@
 //! A network that is not built in: its TOML file.
 //!
 //! The file holds what cannot be fetched. Sizes follow from the preset; genesis and beacon forks come from
-//! the beacon node. Unknown keys are refused, so that a misspelt one cannot be overlooked.
+//! the beacon node, and `genesis_time` serves commands that ask none. Unknown keys are refused, so that a
+//! misspelt one cannot be overlooked.
 
 use serde::Deserialize;
 
-use super::builtin::{DISCOVERY_PROTOCOL_ID, ROWS};
-use super::{ForkSchedule, NetworkRules, PeerLimits, RoundTimeouts, RulesError};
+use super::builtin::{DISCOVERY_PROTOCOL_ID, GLAMSTERDAM_GAS_LIMIT, ROWS, Row};
+use super::{Deployment, ForkSchedule, Glamsterdam, NetworkRules, PeerLimits, RoundTimeouts, RulesError};
 use crate::ids::{Address, DomainType, Epoch};
 use crate::preset::PresetName;
 use crate::role::SsvFork;
@@ -22,6 +23,7 @@ struct NetworkFile {
     deploy_block: u64,
     follow_distance: u64,
     seconds_per_slot: u64,
+    genesis_time: Option<u64>,
     #[serde(default = "default_total_validators")]
     total_ethereum_validators: u64,
     discovery_protocol_id: Option<String>,
@@ -47,6 +49,7 @@ struct Forks {
     #[serde(default)]
     alan: u64,
     boole: Option<u64>,
+    glamsterdam: Option<u64>,
 }
 
 #[derive(Deserialize)]
@@ -80,7 +83,16 @@ impl NetworkRules {
             .checked_mul(1000)
             .filter(|millis| (1_000..=3_600_000).contains(millis))
             .ok_or_else(|| RulesError::key("seconds_per_slot", "must be between 1 and 3600"))?;
+        // A copy of a public network's description, made before the fork was known, must fork with the others.
+        let public = Row::of(Deployment { chain_id: file.chain_id, contract: file.contract });
+        let glamsterdam = match file.forks.glamsterdam {
+            Some(epoch) => Glamsterdam::At(Epoch(epoch)),
+            None => public.map_or(Glamsterdam::Never, |row| row.glamsterdam),
+        };
         let rules = Self {
+            glamsterdam,
+            genesis_time: file.genesis_time.or(public.map(|row| row.genesis_time)),
+            glamsterdam_gas_limit: public.map(|_| GLAMSTERDAM_GAS_LIMIT),
             discovery_protocol_id: protocol_id(file.discovery_protocol_id.as_deref())?,
             forks: schedule(&file)?,
             timeouts: timeouts(file.timeouts.as_ref(), slot_millis)?,
@@ -232,6 +244,28 @@ mod tests {
     fn boole_begins_where_the_file_says() {
         let rules = NetworkRules::from_toml(&LOCAL.replace("alan = 0\n", "alan = 0\nboole = 4\n")).unwrap();
         assert_eq!(rules.forks.at(Epoch(4)), SsvFork::Boole);
+    }
+
+    #[test]
+    fn glamsterdam_begins_where_the_file_says() {
+        let proofs_from =
+            |text: &str| NetworkRules::from_toml(text).unwrap().layouts().map(|one| one.proofs_from);
+        assert_eq!(proofs_from(LOCAL), Ok(None));
+        let forked = LOCAL.replace("alan = 0\n", "alan = 0\nglamsterdam = 4\n");
+        assert_eq!(proofs_from(&forked), Err(crate::rules::UndatedFork));
+        assert_eq!(proofs_from(&format!("genesis_time = 1000\n{forked}")), Ok(Some(1000 + 4 * 8 * 3)));
+    }
+
+    #[test]
+    fn a_file_for_a_public_contract_has_that_networks_fork() {
+        let mainnet = NetworkRules::builtin("mainnet").unwrap();
+        let text = LOCAL
+            .replace("31337", "1")
+            .replace("0x5fbdb2315678afecb367f032d93f642f64180aa3", &mainnet.contract.to_string());
+        let rules = NetworkRules::from_toml(&text).unwrap();
+        assert_eq!(rules.glamsterdam, mainnet.glamsterdam);
+        assert_eq!(rules.genesis_time, mainnet.genesis_time);
+        assert_eq!(rules.glamsterdam_gas_limit, Some(200_000_000));
     }
 
     #[test]

@@ -15,6 +15,7 @@ mod error;
 mod file;
 mod forks;
 mod gas_limits;
+mod glamsterdam;
 mod gossip;
 mod lifecycle;
 mod roles;
@@ -33,6 +34,7 @@ pub use chain::{ChainRules, SlotForks, SlotWindow};
 pub use error::RulesError;
 pub use forks::{ForkRow, ForkSchedule};
 pub use gas_limits::GasLimitSchedule;
+pub use glamsterdam::{Deployment, Glamsterdam, LayoutSchedule, ShareLayout, UndatedFork};
 pub use gossip::GossipLimits;
 pub use lifecycle::{ForkLifecycle, ForkWatch};
 pub use roles::{Opening, RoleRules, RoundBase, RoundEnd};
@@ -68,6 +70,12 @@ pub struct NetworkRules {
     pub bootnodes: Vec<String>,
     /// SSV forks with their epochs and domains.
     pub forks: ForkSchedule,
+    /// The fork that is independent of those.
+    pub glamsterdam: Glamsterdam,
+    /// Unix seconds of slot 0, where it is known without a beacon node.
+    pub genesis_time: Option<u64>,
+    /// The gas limit that SSV's clients have compiled in for this network, from Glamsterdam on.
+    pub glamsterdam_gas_limit: Option<u64>,
     /// Round timeouts of consensus.
     pub timeouts: RoundTimeouts,
     /// Limits on peers.
