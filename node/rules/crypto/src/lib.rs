@@ -8,7 +8,8 @@
 //!   objects, which a quorum of operators recombines into the validator's signature.
 //!
 //! Around them: [`keystore`] (EIP-2335 files and the operator key file), [`owner_nonce`] (the signature that
-//! ties a registration to its owner), [`field`] (the scalar field both Shamir and Lagrange work in).
+//! ties a registration to its owner), [`share_proof`] (those that tie its shares to it), [`field`] (the
+//! scalar field both Shamir and Lagrange work in).
 //!
 //! The crate is pure. It reads no files and no clock, and the caller passes in randomness wherever the result
 //! depends on it. The exceptions are inside `aws-lc-rs`, which draws its own padding and blinding and
@@ -27,4 +28,5 @@ mod montgomery;
 pub mod owner_nonce;
 pub mod rsa;
 pub mod shamir;
+pub mod share_proof;
 pub mod threshold;

@@ -56,6 +56,24 @@ pub enum Malformed {
     /// No validator has this key.
     #[error("unknown validator key")]
     ValidatorUnknown = 14,
+    /// The layout from before Glamsterdam, in a block after it.
+    #[error("the shares lack the proofs that the fork Glamsterdam requires")]
+    ProofsMissing = 15,
+    /// The layout of Glamsterdam, in a block before it.
+    #[error("the shares have proofs, which are not valid before the fork Glamsterdam")]
+    ProofsTooEarly = 16,
+    /// A key, the signature or a proof is not a canonical point of its subgroup, or is the identity.
+    #[error("a key or proof of the registration is not a valid point")]
+    Encoding = 17,
+    /// The share keys are invalid, or not those of a quorum's threshold for the validator's key.
+    #[error("the share keys do not interpolate to the validator's key")]
+    ShareKeys = 18,
+    /// A share's proof of possession is not for this registration.
+    #[error("a share's proof of possession does not verify")]
+    Proof = 19,
+    /// An operator has the same share key in another stored validator.
+    #[error("a share key is already used by another validator")]
+    ShareKeyTaken = 20,
 }
 
 impl Malformed {
@@ -102,7 +120,9 @@ pub fn registration<'a>(
     if !ids.iter().copied().all(is_operator) {
         return Err(Malformed::CommitteeUnknown);
     }
-    let blob = ShareBlob::split(shares, ids.len()).ok_or(Malformed::SharesLength)?;
+    let blob = ShareBlob::split(shares, ids.len())
+        .filter(|blob| !blob.has_proofs())
+        .ok_or(Malformed::SharesLength)?;
     let key = PublicKeyBytes::try_from(public_key).map_err(|_| Malformed::Signature)?;
     if is_signed(&key, &blob.signature) { Ok((key, blob)) } else { Err(Malformed::Signature) }
 }

@@ -15,11 +15,13 @@ pub mod batches;
 mod blob;
 pub mod file;
 pub mod nonce;
+mod registration;
 pub mod split;
 pub mod verify;
 
 pub use blob::{SHARES_PREFIX_LEN, ShareBlob};
 pub use file::{Item, Keyshares};
+pub use registration::Registration;
 
 #[cfg(test)]
 mod tests;

@@ -39,7 +39,9 @@ impl Signature {
         self.0.into()
     }
 
-    pub(super) fn in_subgroup(&self) -> bool {
+    /// Whether the point is in G2.
+    #[must_use]
+    pub fn in_subgroup(&self) -> bool {
         self.0.subgroup_check()
     }
 

@@ -135,8 +135,14 @@ impl RefusalReason {
             | Malformed::CommitteeSize
             | Malformed::CommitteeDuplicate
             | Malformed::CommitteeUnknown => Some(Self::Committee),
-            Malformed::SharesLength => Some(Self::SharesLength),
-            Malformed::Signature => Some(Self::Signature),
+            Malformed::SharesLength | Malformed::ProofsMissing | Malformed::ProofsTooEarly => {
+                Some(Self::SharesLength)
+            }
+            Malformed::Signature
+            | Malformed::Encoding
+            | Malformed::ShareKeys
+            | Malformed::Proof
+            | Malformed::ShareKeyTaken => Some(Self::Signature),
             Malformed::OtherOwner => Some(Self::OtherOwner),
             Malformed::Undecodable
             | Malformed::OperatorExists
