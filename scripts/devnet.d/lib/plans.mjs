@@ -30,7 +30,9 @@ export const ONE_COMMITTEE = {
   ...ONE_SET_OF_RULES,
 };
 
-/** What `up` and `check` run: four operators beside a helper that proposes, one beacon node, no fork in sight.
+/**
+ * What `up` and `check` run: four operators beside a helper that proposes, one beacon node. From the first epoch with attestations on, it has
+ * the rules of Hoodi: Gloas and Glamsterdam.
  * @satisfies {Plan}
  */
 export const CLUSTER = {
@@ -44,7 +46,7 @@ export const CLUSTER = {
     { account: 7, operators: [1, 2, 3, 4], first: 64, last: 95 },
   ],
   beacons: ["beacon"],
-  forks: { fulu: 0 },
+  forks: { fulu: 0, gloas: 1 },
   shardCommitteePeriod: 64,
   /** Latencies are measured: the beacon node verifies signatures after everything else, and blocks wait for `blockDelayMillis`. */
   isTimed: true,
@@ -154,6 +156,12 @@ export const POOL = {
   ...ONE_SET_OF_RULES,
   shardCommitteePeriod: 1,
 };
+
+/**
+ * The epoch of SSV's fork Glamsterdam, if it comes.
+ * @param {Pick<Plan, "forks">} plan
+ */
+export const glamsterdamOf = ({ forks }) => forks.glamsterdam ?? forks.gloas;
 
 /**
  * The side of `operator`, in a plan that has sides.

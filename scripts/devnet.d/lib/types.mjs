@@ -26,8 +26,8 @@
  */
 
 /**
- * The epochs in which forks come; one that is not named never comes.
- * @typedef {{ fulu: number, gloas?: number, boole?: number }} Forks
+ * The epochs in which forks come; one that is not named never comes, but Glamsterdam comes with Gloas.
+ * @typedef {{ fulu: number, gloas?: number, glamsterdam?: number, boole?: number }} Forks
  */
 
 /**

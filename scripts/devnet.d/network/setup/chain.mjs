@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import path from "node:path";
 import { BeaconApi } from "../../lib/beacon-api.mjs";
 import { Capstan } from "../../lib/capstan.mjs";
-import { range, validatorsOf } from "../../lib/plans.mjs";
+import { glamsterdamOf, range, validatorsOf } from "../../lib/plans.mjs";
 import { saveState } from "../../lib/state.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { operatorStatus } from "../table.mjs";
@@ -82,6 +82,7 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
   await whenRegistered?.();
   if (behindSeconds > 0) await execution.catchUp(layout, processes, secondsPerSlot);
   const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds - behindSeconds;
+  if (glamsterdamOf(plan) !== undefined) writeNetworkFile(layout, { contract, secondsPerSlot, genesisTime });
   saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
   step(`starting ${plan.beacons.length === 1 ? "the beacon node" : `${plan.beacons.length} beacon nodes`}, genesis in ${genesisDelaySeconds} s${behindSeconds > 0 ? ` less ${plan.startSlot} slots` : ""}`);
   const clock = { genesisTime, secondsPerSlot };

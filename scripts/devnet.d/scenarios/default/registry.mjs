@@ -1,11 +1,13 @@
 // What the operators made of the contract, compared with the chain itself; a validator added and one removed meanwhile.
+import { readFileSync } from "node:fs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
+import { bytesOf } from "../../lib/hex.mjs";
 import { rpc } from "../../lib/http.mjs";
 import { CHANGING_OWNER, OPERATORS, SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { membersNow, nextSwap } from "../../lib/state.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { inWindow } from "../../lib/window.mjs";
-import { assignValidators, publicKeyHex } from "../../network/setup/validators.mjs";
+import { assignValidators, keysharesFile, publicKeyHex } from "../../network/setup/validators.mjs";
 /** @import { Log, Receipt, Transaction, Window } from "../../lib/types.mjs" */
 /** @import { Context } from "./context.mjs" */
 
@@ -16,6 +18,8 @@ const TOPICS = {
   ValidatorRemoved: "0xccf4370403e5fbbde0cd3f13426479dcd8a5916b05db424b7a2c04978cf8ce6e",
 };
 const HEAD_DEADLINE_MILLIS = 20_000;
+/** The shares of four operators with their proofs, as the other clients require them from Glamsterdam on. */
+const PROVEN_SHARES_BYTES = 1696;
 /**
  * @param {string | null | undefined} a
  * @param {string | null | undefined} b
@@ -140,6 +144,10 @@ export async function changeValidators(ctx) {
   const isAdded = await isAsReported(ctx, { answer: added, sender: address, topic: TOPICS.ValidatorAdded, count: 1 });
   const isRemoved = await isAsReported(ctx, { answer: removed, sender: address, topic: TOPICS.ValidatorRemoved, count: 1 });
   report.check("both are on chain", isAdded && isRemoved, `validator ${joiner} added in block ${added.block}, ${leaver} removed in block ${removed.block}, slot ${slot}`);
+  /** @type {{ version: string, shares: { payload: { sharesData: string } }[] }} */
+  const { version, shares } = JSON.parse(readFileSync(keysharesFile(layout, account, joiner), "utf8"));
+  const { length } = bytesOf(shares[0].payload.sharesData);
+  report.check("the registration has a proof for each share", length === PROVEN_SHARES_BYTES, `keyshares ${version}, ${length} bytes`);
   await checkHeads(ctx);
   await checkCounts(ctx);
 }

@@ -4,6 +4,7 @@ import { PTC_SIZE } from "@lodestar/params";
 import { claimBlocks, claimFinality, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { claimSelected, selectedIn, noteLedgers } from "../../judge/ledger-claims.mjs";
+import { accountPayloads, accountSeats, accountStatuses } from "../../judge/payloads.mjs";
 import { claimBalances } from "../../judge/totals.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { post } from "../../lib/http.mjs";
@@ -11,7 +12,6 @@ import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { examples, percent, span } from "../../lib/report.mjs";
 import { slotsOf, windowOf } from "../../lib/window.mjs";
 import { votesOfAttestation } from "../../network/evidence/votes.mjs";
-import { accountPayloads, accountSeats, accountStatuses } from "./judge.mjs";
 /** @import { Attestation, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

@@ -14,10 +14,10 @@ import { runUpgrade } from "./upgrade.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 /**
- * The genesis of `up`, which the earlier release's data is bound to. The cluster is small, so that a drain finds slots without its proposals.
+ * The genesis of `up`, which the earlier release's data is bound to, without forks that it does not know. The cluster is small, so that a drain finds slots without its proposals.
  * @satisfies {Plan}
  */
-export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 23 }], isTimed: false };
+export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 23 }], forks: { fulu: 0 }, isTimed: false };
 
 const packing = (/** @type {Network} */ { program }) => [path.join(repository, "scripts/package"), "--binary", program, "--out"];
 

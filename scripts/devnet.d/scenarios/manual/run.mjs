@@ -12,7 +12,7 @@ import { Tour } from "./tour.mjs";
  * Nobody signs for validators 16 and 17 until the tour registers them.
  * @satisfies {Plan}
  */
-export const MANUAL = { ...CLUSTER, name: "manual", validators: 64, helper: { first: 18, last: 63 }, clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }], shardCommitteePeriod: 1, isTimed: false };
+export const MANUAL = { ...CLUSTER, name: "manual", validators: 64, helper: { first: 18, last: 63 }, clusters: [{ account: 5, operators: [1, 2, 3, 4], first: 0, last: 15 }], forks: { fulu: 0 }, shardCommitteePeriod: 1, isTimed: false };
 
 /** @param {Network} net */
 export async function runManual(net) {

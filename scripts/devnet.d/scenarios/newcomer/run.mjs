@@ -19,7 +19,7 @@ const ASSIGNED = range({ first: 16, last: 39 });
 const OWNER = 6;
 
 /** @satisfies {Plan} */
-export const NEWCOMER_PLAN = { ...CLUSTER, name: "newcomer", helper: { first: 40, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 15 }], isTimed: false };
+export const NEWCOMER_PLAN = { ...CLUSTER, name: "newcomer", helper: { first: 40, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 15 }], forks: { fulu: 0 }, isTimed: false };
 
 /** The command of Compose 2, which needs no engine to render a file. */
 function compose() {

@@ -1,6 +1,6 @@
 // The judgements about Gloas over one window of slots: pure functions of the chain's blocks.
-import { inWindow, slotsOf } from "../../lib/window.mjs";
-/** @import { Attestation, Block, Blocks, SlotDuty, Window } from "../../lib/types.mjs" */
+import { inWindow, slotsOf } from "../lib/window.mjs";
+/** @import { Attestation, Block, Blocks, SlotDuty, Window } from "../lib/types.mjs" */
 
 /** @param {Block} block */
 function bidOf(block) {
