@@ -4,14 +4,16 @@ import { test } from "node:test";
 import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
 import { packageDir, repository } from "../lib/layout.mjs";
+import { readMetrics } from "../lib/metrics.mjs";
 import { clusterValidators, range } from "../lib/plans.mjs";
-import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { refusalsIn, verdictsIn as anchorVerdictsIn } from "../scenarios/anchor/judge.mjs";
+import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
 import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
 
 test("without its program a scenario says that it did not run, and fails", async () => {
-  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE" })) {
+  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE", anchor: "CAPSTAN_ANCHOR" })) {
     const { code, stdout, stderr } = await capture("scripts/devnet", ["check", name, "--binary", "absent", "--dir", "target/no-network"], { cwd: repository, env: { [variable]: "" } });
     assert.deepEqual([code, stdout], [1, ""]);
     assert.match(stderr, new RegExp(`did not run: set ${variable} `));
@@ -101,4 +103,14 @@ test("a wrong block that was signed, not recorded or laid on another leader is f
   for (const other of [{ leader: 1 }, { flaw: "parent" }, { fee_recipient: "0xaa" }]) assert.deepEqual(judge(row(7, [{ ...fault, ...other }])), [[7], [], [7]]);
   assert.deepEqual(judge(row(7, [fault]), row(11, [fault])), [[], [], [11]]);
   assert.deepEqual(judge(row(7, [fault], { role: "attester" })), [[7], [7], []]);
+});
+
+test("Anchor thinks well of its peers only if it has heard them, and has rejected, penalised and blocked none", () => {
+  const heard = 'libp2p_gossipsub_accepted_messages_per_topic_total{hash="ssv.v2.7"} 9\nlibp2p_gossipsub_ignored_messages_per_topic_total{hash="ssv.v2.7"} 2\n';
+  const isGood = (text) => anchorVerdictsIn(readMetrics(text)).isGood;
+  assert.ok(isGood(heard) && !isGood(""));
+  const faults = ['libp2p_gossipsub_rejected_messages_per_topic_total{hash="ssv.v2.7"} 1', 'libp2p_gossipsub_scoring_penalties_total{penalty="BrokenPromise"} 3', "libp2p_peers_blocked 1"];
+  for (const fault of faults) assert.ok(!isGood(`${heard}${fault}\n`), fault);
+  const log = "DEBUG Validation failure failure=LateSlotMessage peer_id=one\nINFO other\nDEBUG Validation failure failure=LateSlotMessage peer_id=one";
+  assert.deepEqual([...refusalsIn(log, (id) => id.toUpperCase())], [["LateSlotMessage from ONE", 2]]);
 });

@@ -1,24 +1,12 @@
 // What the Go node says of its peers, in its log and its metrics, and what Capstan says of its blocks: pure judgements.
+import { totalOf } from "../../lib/metrics.mjs";
+/** @import { Sample } from "../../lib/metrics.mjs" */
 /** @import { BlockFault, DutyRow } from "../../lib/types.mjs" */
 
 /**
  * A line of its log; `M` is the message. The other fields are those of "peer scores".
  * @typedef {{ M: string, peer_id?: string, peer_score?: string, connected?: boolean, p4_invalid_message_deliveries?: number, p7_behavior_penalty?: number }} GoLine
  */
-
-/** @typedef {{ name: string, labels: string, value: number }} Sample */
-
-/**
- * @param {string} text
- * @returns {Sample[]}
- */
-export const readMetrics = (text) => [...text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(([, name, labels = "", value]) => ({ name, labels, value: Number(value) }));
-
-/**
- * @param {Sample[]} samples
- * @param {string} name
- */
-export const totalOf = (samples, name) => samples.reduce((sum, sample) => sum + (sample.name === name ? sample.value : 0), 0);
 
 /**
  * How many messages were accepted, and how many were ignored and rejected for each reason.

@@ -1,17 +1,16 @@
 // Go nodes with the folders and keys of operators: their configuration, their start, and what they tell.
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { metricsAt } from "../../lib/metrics.mjs";
 import { Tail } from "../../lib/tail.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { readMetrics } from "./judge.mjs";
 import { goProgram, graffitiOf } from "./plan.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
+/** @import { Identities } from "../../network/identities.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { GoLine } from "./judge.mjs" */
 
 const HOST = "127.0.0.1";
-
-/** @typedef {Map<number, { peer_id: string, enr: string }>} Identities by operator */
 
 /**
  * @param {Layout} layout
@@ -35,19 +34,6 @@ const debugLogOf = (layout, operator) => layout.log(`${operatorName(operator)}-d
  * @param {number} operator
  */
 const metricsPortOf = (layout, operator) => layout.ports(operator).dkg;
-
-/**
- * @param {Network} net
- * @returns {Promise<Identities>}
- */
-export async function identitiesOf({ layout, capstan, plan }) {
-  const shown = plan.operators.map(async (operator) => {
-    const { tcp: tcpPort, udp: udpPort } = layout.ports(operator);
-    const identity = await capstan.networkKey({ key: filesOf(layout, operator).networkKey, networkFile: layout.networkFile, address: HOST, tcpPort, udpPort });
-    return /** @type {const} */ ([operator, identity]);
-  });
-  return new Map(await Promise.all(shown));
-}
 
 /**
  * Only the network, addresses, files, the graffiti and the gas limit differ from the Go node's defaults.
@@ -113,7 +99,4 @@ export const logOf = (layout, operator) => new Tail(debugLogOf(layout, operator)
  * @param {Layout} layout
  * @param {number} operator
  */
-export async function metricsOf(layout, operator) {
-  const answer = await fetch(`http://${HOST}:${metricsPortOf(layout, operator)}/metrics`, { signal: AbortSignal.timeout(10_000) });
-  return readMetrics(await answer.text());
-}
+export const metricsOf = (layout, operator) => metricsAt(`http://${HOST}:${metricsPortOf(layout, operator)}`);
