@@ -1,5 +1,9 @@
 //! The checks of one `ValidatorAdded` event that need no other validator, in the published order.
 
+mod batch;
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeSet;
 
 use crypto::bls::{self, PublicKey, Signature};
@@ -87,6 +91,17 @@ impl<'a> Registration<'a> {
             }
         }
         Ok(())
+    }
+
+    /// The verdicts of [`Self::verify`], at a fraction of its cost for registrations that are valid.
+    #[must_use]
+    pub fn verify_many(all: &[Self]) -> Vec<Result<(), Malformed>> {
+        let passed = all.chunks(batch::SIZE).flat_map(batch::passed);
+        // The batch does not say which rule comes first.
+        all.iter()
+            .zip(passed)
+            .map(|(one, has_passed)| if has_passed { Ok(()) } else { one.verify() })
+            .collect()
     }
 
     /// The share keys, if a quorum of them and no fewer make the validator's key.

@@ -1,7 +1,7 @@
 //! Verifies many signatures with one equation, and finds the invalid ones if it fails.
 
 use super::pairing::PairingProduct;
-use super::windows::{Coefficient, sum_public_keys, sum_signatures};
+use super::windows::{COEFFICIENT_BITS, Coefficient, sum_public_keys, sum_signatures};
 use super::{DST, HashedRoot, PublicKey, Signature, verify, verify_hashed};
 use rand::CryptoRng;
 use std::cell::Cell;
@@ -55,8 +55,8 @@ pub fn verify_until(max_bad: usize, groups: &[RootGroup<'_>], rng: &mut dyn Cryp
     groups.iter().map(|group| flags.by_ref().take(group.items.len()).collect()).collect()
 }
 
-/// Verifies signatures of distinct roots. Only the final exponentiation is shared, which about halves the
-/// cost of single checks. Returns one flag per item.
+/// Verifies signatures of distinct roots. The final exponentiation and the sum of the signatures are shared,
+/// which about halves the cost of single checks. Returns one flag per item.
 #[must_use]
 pub fn verify_distinct(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) -> Vec<bool> {
     bisect(items.len(), usize::MAX, &mut |range| {
@@ -92,36 +92,29 @@ fn check_equation(claims: &[Claim<'_>], rng: &mut dyn CryptoRng) -> bool {
     product.equals_signature(signature)
 }
 
-/// Bits of a coefficient where the points are checked one by one.
-const DISTINCT_BITS: usize = 64;
-
 fn check_distinct_equation(items: &[(Root, SignedBy<'_>)], rng: &mut dyn CryptoRng) -> bool {
     if let [(root, item)] = items {
         return verify(item.public_key, *root, item.signature);
     }
+    let coefficients: Vec<_> = items.iter().map(|_| Coefficient::draw(rng)).collect();
+    let signatures: Vec<_> = items.iter().map(|(_, item)| item.signature).collect();
+    let Some(signature) = sum_signatures(&signatures, &coefficients) else { return false };
+
     let mut pairing = blst::Pairing::new(true, DST);
-    for (root, item) in items {
-        let mut scalar = [0; 8];
-        rng.fill_bytes(&mut scalar);
-        // A zero coefficient would drop the item from the equation.
-        scalar[0] |= 1;
-        let (key, signature) = (item.public_key.affine(), item.signature.affine());
-        let added = pairing.mul_n_aggregate(
-            &key,
-            false,
-            &signature,
-            true,
-            &scalar,
-            DISTINCT_BITS,
-            root.as_slice(),
-            &[],
-        );
+    for ((root, item), coefficient) in items.iter().zip(coefficients) {
+        let key = item.public_key.affine();
+        let scalar = coefficient.to_le_bytes();
+        // `()` is no signature: they are summed above.
+        let added =
+            pairing.mul_n_aggregate(&key, false, &(), false, &scalar, COEFFICIENT_BITS, root.as_slice(), &[]);
         if added != blst::BLST_ERROR::BLST_SUCCESS {
             return false;
         }
     }
     pairing.commit();
-    pairing.finalverify(None)
+    let mut expected = blst::blst_fp12::default();
+    blst::Pairing::aggregated(&mut expected, &signature);
+    pairing.finalverify(Some(&expected))
 }
 
 /// Multiplies a search's `max_bad` once a good signature has been found.
@@ -133,7 +126,7 @@ const LIMIT_FACTOR_WITH_GOOD: usize = 16;
 /// If a range is known to hold a bad item and its left half is clean, the right half is bisected without
 /// being checked as a whole. But no item counts as bad without its own check, unless the limit is reached
 /// (see [`verify_until`]).
-fn bisect(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
+pub(super) fn bisect(len: usize, max_bad: usize, check: &mut dyn FnMut(Range<usize>) -> bool) -> Vec<bool> {
     let mut valid = vec![true; len];
     if len == 0 || check(0..len) {
         return valid;

@@ -49,6 +49,7 @@ mod pairing;
 mod public_key;
 mod secret_key;
 mod self_test;
+mod sharing;
 mod sign;
 mod signature;
 #[cfg(test)]
@@ -63,6 +64,7 @@ pub use hashed_root::HashedRoot;
 pub use public_key::PublicKey;
 pub use secret_key::SecretKey;
 pub use self_test::{FastArithmetic, SelfTestError};
+pub use sharing::{Sharing, verify_sharings};
 pub use sign::{sign, sign_many};
 pub use signature::Signature;
 pub use verify::{verify, verify_hashed};

@@ -22,7 +22,7 @@ const DIGIT_BITS: usize = 5;
 /// Digits of a coefficient.
 const DIGITS: usize = 13;
 /// Bits of a coefficient.
-const COEFFICIENT_BITS: usize = 65;
+pub(super) const COEFFICIENT_BITS: usize = 65;
 /// Length of a coefficient for `blst`.
 const COEFFICIENT_BYTES: usize = 9;
 /// Below this many signatures each point is checked, not each window: there `blst` adds by tables instead of
@@ -44,7 +44,7 @@ impl Coefficient {
     }
 
     /// The coefficient as a little-endian number.
-    fn to_le_bytes(self) -> [u8; COEFFICIENT_BYTES] {
+    pub(super) fn to_le_bytes(self) -> [u8; COEFFICIENT_BYTES] {
         let number = self.0.iter().rev().fold(0u128, |number, digit| number << 5 | u128::from(*digit));
         let mut bytes = [0; COEFFICIENT_BYTES];
         bytes.iter_mut().zip(number.to_le_bytes()).for_each(|(to, from)| *to = from);

@@ -92,7 +92,7 @@ impl Fractions {
 }
 
 /// The integers without a common factor that are proportional to `1 / product over j != i of (x_i - x_j)`.
-fn vanishing(ids: &[OperatorId]) -> Option<Vec<i128>> {
+pub(crate) fn vanishing(ids: &[OperatorId]) -> Option<Vec<i128>> {
     let points: Vec<i128> = ids.iter().map(|id| i128::from(id.0)).collect();
     let product = |own: &i128| {
         let mut others = points.iter().filter(|other| *other != own);

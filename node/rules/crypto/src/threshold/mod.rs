@@ -14,5 +14,6 @@ mod sum;
 mod tests;
 
 pub use coefficients::{CoefficientCache, Coefficients};
+pub(crate) use fractions::vanishing;
 pub use recombine::recombine;
 pub use reconstruct::{Partial, Reconstructed, Reconstruction, reconstruct_many};
