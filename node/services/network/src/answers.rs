@@ -7,7 +7,7 @@ mod tests;
 use discv5::Enr;
 use hex::encode;
 
-use crate::gossip::message_id::Author;
+use crate::gossip::message_id::{Author, Version};
 use crate::gossip::router::probe;
 use crate::gossip::wire::{self, Ids, Message, Part};
 use crate::handshake::envelope;
@@ -20,6 +20,7 @@ use crate::record;
 /// |---|---|
 /// | `read RPC` | its parts, by kind |
 /// | `hear STREAM` | what a router relays and takes; `penalised` for the sender, `ended` for its stream |
+/// | `hear-glamsterdam STREAM` | the same after that fork |
 /// | `handshake ENVELOPE` | network, version and subnets, unless it is refused |
 /// | `record enr:TEXT` | what is learned from it, unless it is refused |
 #[must_use]
@@ -27,7 +28,8 @@ pub fn answer(question: &str) -> Option<String> {
     let (what, text) = question.split_once(' ')?;
     let items = match (what, hex::decode(text)) {
         ("read", Ok(rpc)) => read(&rpc),
-        ("hear", Ok(stream)) => hear(&stream)?,
+        ("hear", Ok(stream)) => hear(&stream, Version::V1)?,
+        ("hear-glamsterdam", Ok(stream)) => hear(&stream, Version::V2)?,
         ("handshake", Ok(bytes)) => handshake(&bytes).into_iter().collect(),
         ("record", _) => text.parse().map(|enr| learned(&enr)).unwrap_or_default(),
         _ => return None,
@@ -36,7 +38,7 @@ pub fn answer(question: &str) -> Option<String> {
 }
 
 fn read(rpc: &[u8]) -> Vec<String> {
-    let listed = |ids: Ids<'_>| ids.iter().map(|id| encode(id.to_bytes())).collect::<String>();
+    let listed = |ids: Ids<'_>| ids.iter().map(|id| encode(id.as_bytes())).collect::<String>();
     let mut items = Vec::new();
     let outcome = wire::read(rpc, |part| {
         items.push(match part {
@@ -60,10 +62,12 @@ fn read(rpc: &[u8]) -> Vec<String> {
     items
 }
 
-fn hear(stream: &[u8]) -> Option<Vec<String>> {
-    let heard = probe::hear(stream)?;
+fn hear(stream: &[u8], version: Version) -> Option<Vec<String>> {
+    let heard = probe::hear(stream, version)?;
     let mut items = vec![format!("sent {}", encode(&heard.sent))];
-    items.extend(heard.taken.iter().map(|(data, id)| format!("taken {} {}", encode(data), encode(id))));
+    items.extend(
+        heard.taken.iter().map(|(data, id)| format!("taken {} {}", encode(data), encode(id.as_bytes()))),
+    );
     items.extend(heard.is_penalised.then(|| "penalised".to_owned()));
     items.extend((!heard.keeps_stream).then(|| "ended".to_owned()));
     Some(items)

@@ -134,6 +134,9 @@ pub enum StartError {
     /// The key is unusable.
     #[error(transparent)]
     Key(#[from] KeyError),
+    /// It is not known when message IDs change.
+    #[error(transparent)]
+    Undated(#[from] types::rules::UndatedFork),
     /// Our ENR cannot be built.
     #[error(transparent)]
     Record(#[from] RecordError),

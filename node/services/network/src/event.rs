@@ -5,7 +5,7 @@ use std::time::{Instant, SystemTime};
 use bytes::Bytes;
 use libp2p::PeerId;
 
-use crate::gossip::message_id::Key;
+use crate::gossip::message_id::{Id, Key, KnownAs};
 use crate::peers::table::DisconnectReason;
 use crate::topic::Topic;
 
@@ -77,7 +77,7 @@ pub struct InboundMessage {
 #[derive(Debug)]
 #[must_use = "a message without a verdict is not relayed to anyone"]
 pub struct Receipt {
-    pub(crate) id: [u8; 12],
+    pub(crate) known_as: KnownAs,
     pub(crate) key: Key,
     pub(crate) size: usize,
     pub(crate) from: PeerId,
@@ -86,10 +86,10 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    /// The gossip message id: twelve bytes.
+    /// The gossip message id.
     #[must_use]
-    pub const fn message_id(&self) -> &[u8] {
-        &self.id
+    pub const fn message_id(&self) -> Id {
+        self.known_as.id
     }
 }
 

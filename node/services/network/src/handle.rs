@@ -11,6 +11,7 @@ use types::SsvFork;
 
 use crate::drops::{DropCounts, DropReason, Drops};
 use crate::event::{Receipt, Urgency, Verdict};
+use crate::gossip::message_id::Id;
 use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::rate::CommitteeLoad;
 use crate::peers::table::{PeerRecord, TopicPeers};
@@ -84,7 +85,7 @@ pub(crate) struct Publication {
 }
 
 /// The ID of a queued message, or why it was not queued.
-type Published = Result<[u8; 12], PublishError>;
+type Published = Result<Id, PublishError>;
 
 pub(crate) enum Command {
     Verdict(Receipt, Verdict),
@@ -126,7 +127,7 @@ impl NetworkHandle {
     ///
     /// # Errors
     /// [`PublishError`]; nothing was sent by then.
-    pub async fn publish(&self, topic: Topic, data: impl Into<Bytes>) -> Result<[u8; 12], PublishError> {
+    pub async fn publish(&self, topic: Topic, data: impl Into<Bytes>) -> Result<Id, PublishError> {
         let mut outcomes = self.publish_all(vec![(topic, data.into())], false).await;
         outcomes.pop().unwrap_or(Err(PublishError::Stopped))
     }

@@ -45,7 +45,8 @@ pub use config::{BARRED, NetworkConfig, STREAM_WAIT, StartError};
 pub use discovery::DiscoveryError;
 pub use drops::{DropCounts, DropReason};
 pub use event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
-pub use gossip::message_id::of_data as message_id;
+pub use gossip::id_switch::message_id;
+pub use gossip::message_id::Id as GossipId;
 pub use gossip::params::{IDONTWANT_FROM, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES};
 pub use gossip::rate::CommitteeLoad;
 pub use handle::{

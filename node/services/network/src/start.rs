@@ -21,6 +21,7 @@ use crate::config::{NetworkConfig, StartError};
 use crate::discovery::{self, Discovery, DiscoveryOptions};
 use crate::drops::Drops;
 use crate::event::NetworkEvent;
+use crate::gossip::id_switch::IdSwitch;
 use crate::gossip::router::{Router, SharedRouter};
 use crate::handle::{COMMAND_QUEUE, EVENT_QUEUE, NetworkHandle, PUBLISH_QUEUE};
 use crate::peers::file::PeersFile;
@@ -40,6 +41,8 @@ pub struct Network;
 
 impl Network {
     /// Starts the network task. It runs until [`NetworkHandle::shutdown`], or until all handles are dropped.
+    /// A node passes the network of its [`ChainRules`](types::ChainRules), which dates Glamsterdam by the
+    /// beacon nodes.
     ///
     /// # Errors
     /// [`StartError`]: a port in use, an invalid bootnode, an unusable key.
@@ -47,6 +50,7 @@ impl Network {
         config: NetworkConfig,
         rules: Arc<NetworkRules>,
     ) -> Result<(NetworkHandle, mpsc::Receiver<NetworkEvent>), StartError> {
+        let id_switch = IdSwitch::of(&rules)?;
         let rules = WireRules::new(&rules);
         let domains = rules.domains(config.fork).ok_or(StartError::Fork(config.fork))?;
         let key = config.key.keypair()?;
@@ -58,6 +62,7 @@ impl Network {
         let (file, kept) = kept_peers(&config, &rules, &router).await;
         let trusted = Trusted::new(&config.trusted_peers, peer_id, Instant::now());
         router.lock().trusted = trusted.ids().collect();
+        router.lock().ids = id_switch.at(common::time::unix_time());
 
         let mut swarm = behaviour::swarm(
             key.clone(),
@@ -96,6 +101,7 @@ impl Network {
             router,
             discovery,
             rules,
+            id_switch,
             identity: Identity { key, peer_id, version: config.version, domains },
             ports: Channels {
                 publications: publication_queue,

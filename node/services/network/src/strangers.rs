@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use types::{DomainType, NetworkRules, SsvFork, SubnetId};
 
 pub use crate::answers::answer;
+use crate::gossip::id_switch::IdSwitch;
 use crate::gossip::router::Router;
 use crate::gossip::wire;
 use crate::handshake::envelope;
@@ -88,6 +89,8 @@ pub fn gossip(stream: &[u8]) -> Option<Vec<Vec<u8>>> {
     let (peer, now) = (fixed_key()?.keypair().ok()?.public().to_peer_id(), Instant::now());
     let ((events, mut handed_up), mut data) = (tokio::sync::mpsc::channel(64), Vec::new());
     let mut router = Router::new(peer, RULES.as_ref()?, events, Arc::default());
+    // At the fork, IDs of both versions are read.
+    router.ids = IdSwitch::At(Duration::ZERO).at(Duration::ZERO);
     router.join(Topic { fork: SsvFork::Alan, subnet: SubnetId::new(0)? }, now);
     router.add_peer(peer, false, None, now);
     router.pongs.note(peer, Duration::ZERO, now);

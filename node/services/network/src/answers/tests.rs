@@ -2,7 +2,7 @@
 //! libraries.
 
 use super::answer;
-use crate::gossip::message_id::of_data;
+use crate::gossip::message_id::{Id, Version};
 use crate::gossip::router::probe::{self, TOPIC};
 use crate::gossip::wire::{self, Part};
 use crate::protobuf::put_varint;
@@ -56,16 +56,25 @@ fn messages(mut stream: &[u8]) -> Vec<bool> {
 
 #[test]
 fn what_go_passes_on_is_taken_and_costs_its_forwarder_nothing() {
+    assert_oddities_are_taken(Version::V1);
+    assert_oddities_are_taken(Version::V2);
+}
+
+fn assert_oddities_are_taken(version: Version) {
     let is_wrong = |row: &Vec<&str>| {
         let [_, kind, ssv, newest, template @ ..] = &row[..] else { panic!("{row:?}") };
         let bytes = filled(template);
         let rpc = if *kind == "message" { [vec![0x12], sized(&bytes)].concat() } else { bytes };
-        let heard = probe::hear(&sized(&rpc)).unwrap();
-        // Go knows a nameless one by another id than we could give it.
-        let relayed = if [*ssv, *newest].contains(&"nameless") { vec![] } else { vec![true] };
+        let heard = probe::hear(&sized(&rpc), version).unwrap();
+        let relayed = match ([*ssv, *newest].contains(&"nameless"), version) {
+            // Go knows it by another id than we could give it.
+            (true, Version::V1) => vec![],
+            (true, Version::V2) => vec![false],
+            (false, _) => vec![true],
+        };
         !heard.keeps_stream
             || heard.is_penalised
-            || heard.taken != [(DATA.to_vec(), of_data(DATA))]
+            || heard.taken != [(DATA.to_vec(), Id::of(version, TOPIC, DATA))]
             || messages(&heard.sent) != relayed
     };
     let wrong: Vec<_> = rows(ODDITIES).into_iter().filter(is_wrong).map(|row| row[0]).collect();

@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_message_stays_six_heartbeats_for_its_verdict_and_six_more_after_it() {
-        let (mut cache, [late, judged]) = (Cache::default(), [Id::of(b"a"), Id::of(b"b")]);
+        let (mut cache, [late, judged]) = (Cache::default(), [Id::v1(b"a"), Id::v1(b"b")]);
         [late, judged]
             .iter()
             .for_each(|id| cache.insert(id.key_for(topic()), *id, topic(), Frame::new(), None));
@@ -195,7 +195,7 @@ mod tests {
         let (mut cache, large) = (Cache::default(), Frame::from(vec![0; MAX_MESSAGE_BYTES]));
         let mut number = 0_u8;
         while cache.has_room(large.len()) {
-            cache.insert(Key(number.into()), Id::of(&[number]), topic(), large.clone(), None);
+            cache.insert(Key(number.into()), Id::v1(&[number]), topic(), large.clone(), None);
             number += 1;
         }
         assert!(number > 8 && cache.bytes < MAX_BYTES / 2 && cache.has_room(1 << 20));

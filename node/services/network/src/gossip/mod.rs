@@ -6,6 +6,7 @@
 mod admission;
 mod assembly;
 mod cache;
+pub(crate) mod id_switch;
 mod links;
 pub(crate) mod message_id;
 mod outbox;

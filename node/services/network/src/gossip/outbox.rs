@@ -161,7 +161,7 @@ mod tests {
     use super::*;
 
     fn send(outbox: &mut Outbox, lane: Lane, data: &[u8], now: Instant) -> bool {
-        outbox.send(lane, Id::of(data), &Frame::copy_from_slice(data), now)
+        outbox.send(lane, Id::v1(data), &Frame::copy_from_slice(data), now)
     }
 
     fn taken(outbox: &mut Outbox) -> Vec<u8> {
@@ -177,7 +177,7 @@ mod tests {
             send(&mut outbox, lane, data, now);
         }
         outbox.send_control(b"c");
-        outbox.note_unwanted(Id::of(b"x"), 0);
+        outbox.note_unwanted(Id::v1(b"x"), 0);
         assert_eq!(taken(&mut outbox), b"cor");
         outbox.heartbeat(IDONTWANT_HEARTBEATS, now);
         send(&mut outbox, Lane::Relayed, b"x", now);

@@ -49,8 +49,8 @@ pub(crate) const SEEN_HEARTBEATS: usize = 550;
 /// Non-mesh peers that get our IHAVEs (Dlazy), or a quarter of them if that is more.
 pub(crate) const LAZY: usize = 6;
 /// Max IDs per IHAVE, and requested per peer and heartbeat. The Go node's 1,500 would exceed libp2p's default
-/// of 16 kB of control messages per RPC.
-pub(crate) const MAX_IDS: usize = 1000;
+/// of 16 kB of control messages per RPC: an ID takes up to 22 bytes.
+pub(crate) const MAX_IDS: usize = 650;
 /// Timeout for the response to an IWANT.
 pub(crate) const FOLLOW_UP: Duration = Duration::from_secs(3);
 /// Max times a peer gets one message on request.

@@ -38,8 +38,9 @@ use super::FastMap;
 use super::admission::Admission;
 use super::assembly::UnfinishedRpcs;
 use super::cache::Cache;
+use super::id_switch::IdsInUse;
 use super::links::LinkTable;
-use super::message_id::KeyHasher;
+use super::message_id::{KeyHasher, Version};
 use super::outbox::Outbox;
 use super::params::{MAX_HEARD_TOPICS, MAX_TOLD_TOPICS};
 use super::pongs::Pongs;
@@ -125,6 +126,8 @@ pub(crate) struct Router {
     backoffs: Backoffs,
 
     admission: Admission,
+    /// The caller keeps it up to date with the wall clock.
+    pub(crate) ids: IdsInUse,
     keys: KeyHasher,
     seen: Seen,
     cache: Cache,
@@ -163,6 +166,7 @@ impl Router {
             has_changes: Arc::default(),
             meshes: BTreeMap::new(),
             backoffs: Backoffs::new(),
+            ids: IdsInUse::only(Version::V1),
             keys: KeyHasher::default(),
             seen: Seen::new(),
             cache: Cache::default(),

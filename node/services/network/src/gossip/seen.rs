@@ -1,4 +1,5 @@
 //! The messages seen in the last 385 s. Each has two keys of about 25 bytes: for its data and for its ID.
+//! Around Glamsterdam it has a third, for its other ID.
 //!
 //! **Bound**: [`MAX_SEEN`]; beyond it the oldest keys are evicted early. A late duplicate is then validated
 //! again.

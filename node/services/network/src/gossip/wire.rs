@@ -226,7 +226,7 @@ impl Control {
 
     fn with_ids(kind: u64, topic: Option<&str>, ids: &[Id]) -> Self {
         let number = if topic.is_some() { 2 } else { 1 };
-        Self::of(kind, topic, |out| ids.iter().for_each(|id| put_bytes(out, number, &id.to_bytes())))
+        Self::of(kind, topic, |out| ids.iter().for_each(|id| put_bytes(out, number, id.as_bytes())))
     }
 
     pub(crate) fn ihave(topic: &str, ids: &[Id]) -> Self {

@@ -14,9 +14,8 @@ use libp2p::request_response;
 /// The protocol name.
 pub(crate) const PROTOCOL: StreamProtocol = StreamProtocol::new("/ssv/info/0.0.1");
 
-/// Max envelope size. Implementations stay under 1024 bytes; four times that leaves room for long version
-/// strings.
-const MAX_ENVELOPE_BYTES: u64 = 4096;
+/// Max envelope size, as in ssv 2.5.2 (`network/streams/stream.go`). Implementations stay under 1024 bytes.
+const MAX_ENVELOPE_BYTES: u64 = 8 * 1024;
 
 /// Passes raw envelope bytes.
 #[derive(Debug, Clone, Default)]
@@ -26,7 +25,7 @@ async fn read_to_end<T: AsyncRead + Unpin + Send>(io: &mut T) -> io::Result<Vec<
     let mut bytes = Vec::new();
     let read = io.take(MAX_ENVELOPE_BYTES + 1).read_to_end(&mut bytes).await?;
     if u64::try_from(read).unwrap_or(u64::MAX) > MAX_ENVELOPE_BYTES {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "the envelope is larger than 4096 bytes"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the envelope is larger than 8 KiB"));
     }
     Ok(bytes)
 }
@@ -76,7 +75,7 @@ mod tests {
         EnvelopeCodec.write_request(&PROTOCOL, &mut written, vec![1, 2, 3]).await.unwrap();
         assert_eq!(written, [1, 2, 3]);
 
-        let limit = usize::try_from(MAX_ENVELOPE_BYTES).unwrap();
+        let limit = 8192;
         let fits = vec![7; limit];
         let read = EnvelopeCodec.read_request(&PROTOCOL, &mut fits.as_slice()).await.unwrap();
         assert_eq!(read, fits);

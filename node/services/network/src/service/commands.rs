@@ -14,6 +14,7 @@ use types::SsvFork;
 use super::Service;
 use crate::drops::DropReason;
 use crate::event::{Receipt, Urgency, Verdict};
+use crate::gossip::message_id::Id;
 use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::score;
 use crate::handle::{Command, CommandError, Publication, PublishError};
@@ -46,7 +47,7 @@ impl Service {
     }
 
     /// Publishes a message. If the topic has no peer, stores it with `since` as its start time.
-    fn send(&mut self, topic: Topic, data: Bytes, since: Instant) -> Result<[u8; 12], PublishError> {
+    fn send(&mut self, topic: Topic, data: Bytes, since: Instant) -> Result<Id, PublishError> {
         if data.len() > MAX_PUBLISH_BYTES {
             return Err(PublishError::TooLarge(data.len()));
         }

@@ -17,6 +17,13 @@ use crate::topic::Topic;
 const STEP: Duration = Duration::from_millis(10);
 
 impl Service {
+    /// A heartbeat lasts less than a second, so the message IDs change within the fork's first.
+    pub(super) fn gossip_heartbeat(&self) {
+        let mut router = self.router.lock();
+        router.ids = self.id_switch.at(common::time::unix_time());
+        router.heartbeat(Instant::now());
+    }
+
     /// Applies all queued acceptances, then pauses for a [`STEP`].
     pub(super) fn relay_accepted(&mut self, first: (Receipt, Urgency)) {
         let (mut router, now) = (self.router.lock(), Instant::now());

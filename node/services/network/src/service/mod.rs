@@ -38,6 +38,7 @@ use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::discovery::{Discovered, Discovery};
 use crate::drops::{DropReason, Drops};
 use crate::event::{NetworkEvent, Receipt, Urgency};
+use crate::gossip::id_switch::IdSwitch;
 use crate::gossip::params::HEARTBEAT;
 use crate::gossip::rate::CommitteeLoad;
 use crate::gossip::router::SharedRouter;
@@ -85,6 +86,7 @@ pub(crate) struct Service {
     router: SharedRouter,
     discovery: Discovery,
     rules: WireRules,
+    id_switch: IdSwitch,
     identity: Identity,
     ports: Channels,
     drops: Arc<Drops>,
@@ -133,6 +135,7 @@ pub(crate) struct Parts {
     pub router: SharedRouter,
     pub discovery: Discovery,
     pub rules: WireRules,
+    pub id_switch: IdSwitch,
     pub identity: Identity,
     pub ports: Channels,
     pub drops: Arc<Drops>,
@@ -173,6 +176,7 @@ impl Service {
             router,
             discovery,
             rules,
+            id_switch,
             identity,
             ports,
             drops,
@@ -192,6 +196,7 @@ impl Service {
             router,
             discovery,
             rules,
+            id_switch,
             identity,
             ports,
             drops,
@@ -246,7 +251,7 @@ impl Service {
                 },
                 _ = heartbeat.tick() => {
                     self.upkeep();
-                    self.router.lock().heartbeat(Instant::now());
+                    self.gossip_heartbeat();
                 }
                 () = &mut relay, if due.is_some() => {}
                 command = self.ports.commands.recv() => match command {

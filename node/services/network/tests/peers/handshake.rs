@@ -71,9 +71,9 @@ async fn what_is_not_a_signed_envelope_gets_no_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn more_than_four_kilobytes_are_not_read() {
+async fn more_than_eight_kilobytes_are_not_read() {
     let mut node = Node::join(None).await;
-    let answer = within(greet(&node, vec![0x0a; 5000])).await;
+    let answer = within(greet(&node, vec![0x0a; 8193])).await;
     assert!(answer.is_err() || answer.is_ok_and(|bytes| bytes.is_empty()));
     refusal(&mut node).await;
 }

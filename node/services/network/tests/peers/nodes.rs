@@ -1,20 +1,23 @@
 //! Nodes find each other by one record, shake hands and exchange messages.
 
 use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use crate::support::{Node, other_rules, pair, restarting, rules, rules_with, topic, within};
 use network::{
     DisconnectReason, DropReason, Network, NetworkConfig, NetworkEvent, PeerState, PublishError, StartError,
     SubnetBits, Topic, Verdict, message_id,
 };
-use types::SsvFork;
+use types::rules::Glamsterdam;
+use types::{Epoch, SsvFork};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_nodes_meet_by_one_record_and_a_message_arrives_once() {
     let (first, mut second) = pair().await;
 
     let id = first.handle.publish(topic(114), &b"test message"[..]).await.unwrap();
-    assert_eq!(hex::encode(id), "ffaa0039ab94cfaf00000000");
+    assert_eq!(hex::encode(id.as_bytes()), "ffaa0039ab94cfaf00000000");
     let again = first.handle.publish(topic(114), &b"test message"[..]).await;
     assert_eq!(again, Err(PublishError::Duplicate));
 
@@ -29,11 +32,44 @@ async fn two_nodes_meet_by_one_record_and_a_message_arrives_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn running_nodes_change_their_ids_at_glamsterdam() {
+    let fork = common::time::unix_seconds() + 3;
+    let mut rules = Arc::unwrap_or_clone(rules());
+    rules.glamsterdam = Glamsterdam::At(Epoch(1));
+    let undated = Network::start(NetworkConfig::loopback(), Arc::new(rules.clone())).await;
+    assert!(matches!(undated, Err(StartError::Undated(_))));
+    rules.genesis_time = Some(fork - rules.slots_per_epoch() * rules.seconds_per_slot);
+    let rules = Arc::new(rules);
+
+    let mut first = Node::start(NetworkConfig::loopback(), Arc::clone(&rules)).await;
+    let config = NetworkConfig { bootnodes: vec![first.handle.local_enr()], ..NetworkConfig::loopback() };
+    let mut second = Node::start(config, Arc::clone(&rules)).await;
+    first.handle.subscribe([topic(42)]).await.unwrap();
+    second.handle.subscribe([topic(42)]).await.unwrap();
+    first.until_subscribed(second.id(), topic(42)).await;
+    let until_both_have_forked = async {
+        for number in 0_u32.. {
+            let sent = first.handle.publish(topic(42), number.to_be_bytes().to_vec()).await.unwrap();
+            let received = second.message().await.receipt.message_id();
+            if sent.as_bytes().len() == 20 && received == sent {
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    within(until_both_have_forked).await;
+    assert!(common::time::unix_seconds() >= fork);
+
+    let id = first.handle.publish(topic(42), &b"ssv msg-id golden payload"[..]).await.unwrap();
+    assert_eq!(hex::encode(id.as_bytes()), "59b035414a95783d55f13846b194abaecc79f595");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_burst_that_can_wait_arrives_and_each_message_has_its_own_outcome() {
     let (first, mut second) = pair().await;
     let burst = [(114, "one"), (114, "one"), (7, "unheard"), (114, "two")];
     let burst = burst.map(|(subnet, text)| (topic(subnet), text.into())).to_vec();
-    let [one, two] = [b"one", b"two"].map(|data| message_id(data));
+    let [one, two] = [b"one", b"two"].map(|data| message_id(&rules(), topic(114), data).unwrap());
     let outcomes = first.handle.publish_all(burst, true).await;
     assert_eq!(outcomes, [Ok(one), Err(PublishError::Duplicate), Err(PublishError::NoPeers), Ok(two)]);
     for id in [one, two] {
@@ -62,7 +98,7 @@ async fn a_large_message_goes_through_and_a_larger_one_is_not_sent() {
     let (first, mut second) = pair().await;
     let large = vec![0x5a; 2 << 20];
     let id = first.handle.publish(topic(114), large.clone()).await.unwrap();
-    assert_eq!(id, message_id(&large));
+    assert_eq!(Ok(id), message_id(&rules(), topic(114), &large));
     assert_eq!(second.message().await.data, large);
 
     let too_large = vec![0; network::MAX_PUBLISH_BYTES + 1];

@@ -20,7 +20,6 @@ pub fn author(bytes: &[u8]) {
     let passed = strangers::gossip(&stream).expect("the main network is built in");
     let expected = (!has_signature).then_some(data);
     assert_eq!(passed, expected.as_slice(), "what was sent, if it has no signature");
-    assert_eq!(network::message_id(data), network::message_id(data));
     if let Some(id) = validation::claimed_id(data) {
         assert!(data.windows(types::MessageId::LEN).any(|window| window == id.0));
     }

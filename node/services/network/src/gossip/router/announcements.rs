@@ -5,7 +5,8 @@
 //! no longer has. So it is penalised only after a recent, timely pong, which shows that its connection has no
 //! backlog.
 //!
-//! An ID is easy to forge. If we refused a message, each peer that announces its ID is still asked, once.
+//! Before Glamsterdam an ID is easy to forge. If we refused a message, each peer that announces such an ID of
+//! it is still asked, once.
 //!
 //! A response is not penalised if we have rejected the message by the time it arrives: it may be the peer's
 //! duplicate, since an IHAVE overtakes the messages queued for us.
@@ -122,6 +123,13 @@ impl Router {
         let (requests, mut wanted) = (&mut peer.requests, Vec::new());
         for id in ids.iter().take(MAX_LOOKED_AT - requests.announced) {
             requests.announced += 1;
+            if !self.ids.is_understood(id.version()) {
+                continue;
+            }
+            // Its clock is on the other side of the fork. We may stop understanding it before it answers.
+            if !self.ids.is_own(id.version()) {
+                requests.forgive();
+            }
             let key = id.key_for(topic);
             let is_wanted = !self.seen.contains(key)
                 || (self.seen.is_rejected(key) && !requests.was_asked(key) && self.cache.by_id(id).is_none());
@@ -190,10 +198,11 @@ impl Router {
         let mut topics: Vec<_> = self.cache.recent().into_iter().collect();
         topics.shuffle(&mut rand::rng());
         let mut rpcs = HashMap::<PeerId, Vec<Control>>::new();
-        for (topic, ids) in topics {
+        for (topic, mut ids) in topics {
+            ids.retain(|id| self.ids.is_agreed(id.version()));
             let others = self.outside_mesh(topic, |_, peer| peer.score >= GOSSIP);
             let newcomers = self.meshes.get(&topic).map_or(&[][..], |mesh| &mesh.newcomers);
-            if others.is_empty() && newcomers.is_empty() {
+            if ids.is_empty() || (others.is_empty() && newcomers.is_empty()) {
                 continue;
             }
             let newest: &[Id] = ids.get(..MAX_IDS).unwrap_or(&ids);

@@ -1,9 +1,10 @@
 //! Receives, relays and publishes messages, and applies verdicts.
 //!
 //! **Author and signature.** The Go node penalises whoever forwards a message with a signature. So do we,
-//! before it counts as seen. It accepts any author or none, but gives all messages without a valid author the
-//! same ID. If we added an author, the message would be new to it, and rejected as its forwarder's duplicate
-//! one hop later. So we process it, but relay only a copy that has an author.
+//! before it counts as seen. It accepts any author or none, but before Glamsterdam gives all messages
+//! without a valid author the same ID. If we added an author, the message would be new to it, and rejected as
+//! its forwarder's duplicate one hop later. So until then we process it, but relay only a copy that has an
+//! author.
 //!
 //! **Pace.** A peer that has sent us a message, or an IDONTWANT, needs no copy. So relaying is delayed as
 //! long as the message's [`Urgency`] allows.
@@ -19,7 +20,7 @@ use super::Router;
 use crate::drops::DropReason;
 use crate::event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
 use crate::gossip::cache::Authorship;
-use crate::gossip::message_id::{Author, Id, Key};
+use crate::gossip::message_id::{Author, Id, Key, KnownAs, Version};
 use crate::gossip::outbox::Lane;
 use crate::gossip::params::{IDONTWANT_FROM, MAX_PUBLISH_BYTES, MESH_TARGET};
 use crate::gossip::score::PUBLISH;
@@ -81,11 +82,23 @@ impl Router {
         } else if !self.seen.contains(key) {
             self.deliver(from, topic, key, message, now);
         } else if self.seen.is_rejected(key) {
-            let id = Id::of(message.data).key_for(topic);
-            if !self.peers.get(from).is_some_and(|peer| peer.requests.was_asked(id)) {
+            let mut ids = self.ids.of(self.names.name(topic), message.data).iter();
+            let peer = self.peers.get(from);
+            if !peer.is_some_and(|peer| ids.any(|id| peer.requests.was_asked(id.key_for(topic)))) {
                 self.penalise(from, topic, now);
             }
         }
+    }
+
+    /// Whether some peers may give a message without an author another ID than we do.
+    fn needs_author(&self) -> bool {
+        !self.ids.is_agreed(Version::V2)
+    }
+
+    /// Remembers a new message by its data and by its IDs.
+    fn note_seen(&mut self, key: Key, topic: Topic, known_as: KnownAs) {
+        self.seen.insert(key);
+        known_as.iter().for_each(|id| self.seen.insert(id.key_for(topic)));
     }
 
     /// Queues a new message for validation. Without room it does not count as seen, so a copy can follow.
@@ -98,14 +111,12 @@ impl Router {
             return self.drops.count(DropReason::EventQueueFull);
         };
         let (author, (frame, data)) = reframe(message, from);
-        if author.is_none() {
+        if author.is_none() && self.needs_author() {
             self.drops.count(DropReason::AuthorMissing);
         }
-        let id = Id::of(message.data);
-        let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic, arrived: now };
-        self.seen.insert(key);
-        self.seen.insert(id.key_for(topic));
-        self.cache.insert(key, id, topic, frame, Some((author, *from)));
+        let known_as = self.ids.of(self.names.name(topic), message.data);
+        let receipt = Receipt { known_as, key, size, from: *from, topic, arrived: now };
+        self.cache.insert(key, known_as.id, topic, frame, Some((author, *from)));
         let received_at = common::time::now();
         place.send(NetworkEvent::Message(InboundMessage {
             receipt,
@@ -115,19 +126,20 @@ impl Router {
             author: author.unwrap_or(*from),
             received_at,
         }));
+        self.note_seen(key, topic, known_as);
     }
 
     /// Forgets a message dropped for lack of room, so that we can fetch another copy.
     pub(crate) fn turn_away(&mut self, receipt: &Receipt) {
-        if let Some(entry) = self.cache.remove(receipt.key) {
+        if self.cache.remove(receipt.key).is_some() {
             self.seen.remove(receipt.key);
-            self.seen.remove(entry.id.key_for(entry.topic));
+            receipt.known_as.iter().for_each(|id| self.seen.remove(id.key_for(receipt.topic)));
             self.asking.forgive_all();
         }
     }
 
-    /// Sends the mesh an IDONTWANT for a large message. It must be valid: an ID names no topic and can be
-    /// forged, so an attacker could otherwise make us decline an honest message.
+    /// Sends the mesh an IDONTWANT for a large message. It must be valid: before Glamsterdam an ID names no
+    /// topic and can be forged, so an attacker could otherwise make us decline an honest message.
     fn send_idontwant(&mut self, key: Key) {
         let Some(entry) = self.cache.get_mut(key) else { return };
         let frame = Control::idontwant(entry.id).frame();
@@ -160,18 +172,18 @@ impl Router {
         urgency: Urgency,
         now: Instant,
     ) {
-        let Receipt { key, from, topic, .. } = *receipt;
+        let Receipt { known_as, key, from, topic, .. } = *receipt;
+        let needs_author = self.needs_author();
         let Some(entry) = self.cache.get_mut(key).filter(|entry| !entry.is_accepted()) else {
             return self.drops.count(DropReason::VerdictTooLate);
         };
-        let (id, is_named) = (entry.id, entry.naming == Authorship::Named);
         match verdict {
             Verdict::Accept => {
                 self.admission.note_accepted();
                 if let Some((peer, mesh)) = self.peers.get_mut(&from).zip(self.meshes.get(&topic)) {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
-                if is_named {
+                if entry.naming == Authorship::Named || !needs_author {
                     return self.relay(key, receipt.size, urgency, receipt.arrived, now);
                 }
                 entry.naming = Authorship::Withheld(urgency);
@@ -185,7 +197,9 @@ impl Router {
             }
         }
         // It may have been a forgery with the id of a message that is still to come.
-        self.seen.reject(id.key_for(topic));
+        for id in known_as.iter().filter(|id| id.version() == Version::V1) {
+            self.seen.reject(id.key_for(topic));
+        }
     }
 
     /// Relays a valid message, now or after its hold, and announces it.
@@ -241,14 +255,9 @@ impl Router {
 
     /// Queues our message for the mesh, topped up with other subscribers if the mesh is small. It is sent by
     /// the next [`Self::flush`] at latest.
-    pub(crate) fn publish(
-        &mut self,
-        topic: Topic,
-        data: &[u8],
-        now: Instant,
-    ) -> Result<[u8; 12], PublishError> {
+    pub(crate) fn publish(&mut self, topic: Topic, data: &[u8], now: Instant) -> Result<Id, PublishError> {
         let name = self.names.wire(topic).ok_or(PublishError::UnknownTopic)?;
-        let (id, key) = (Id::of(data), self.keys.of(topic, data));
+        let key = self.keys.of(topic, data);
         if self.seen.contains(key) {
             return Err(PublishError::Duplicate);
         }
@@ -271,6 +280,8 @@ impl Router {
         self.sequence = self.sequence.wrapping_add(1);
         let (author, sequence) = (&self.own_id, &self.sequence.to_be_bytes());
         let (frame, _) = Message { author, data, sequence, topic: name.as_bytes(), signature: None }.frame();
+        let known_as = self.ids.of(name, data);
+        let id = known_as.id;
         let mut is_sent = false;
         for recipient in &recipients {
             is_sent |= self
@@ -281,11 +292,10 @@ impl Router {
         if !is_sent {
             return Err(PublishError::PeersBusy);
         }
-        self.seen.insert(key);
-        self.seen.insert(id.key_for(topic));
+        self.note_seen(key, topic, known_as);
         self.cache.insert(key, id, topic, frame, None);
         self.cache.accept(key);
         count(&mut self.messages_out);
-        Ok(id.to_bytes())
+        Ok(id)
     }
 }

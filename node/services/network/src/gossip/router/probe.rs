@@ -7,6 +7,8 @@ use libp2p::PeerId;
 use types::{NetworkRules, SsvFork, SubnetId};
 
 use super::Router;
+use crate::gossip::id_switch::IdsInUse;
+use crate::gossip::message_id::{Id, Version};
 use crate::gossip::wire::{self, Control};
 use crate::rules::WireRules;
 use crate::{NetworkEvent, Topic, Urgency, Verdict};
@@ -21,7 +23,7 @@ pub(crate) struct Heard {
     pub keeps_stream: bool,
     pub is_penalised: bool,
     /// The data and ID of each message passed to validation.
-    pub taken: Vec<(Vec<u8>, [u8; 12])>,
+    pub taken: Vec<(Vec<u8>, Id)>,
     /// The stream to the other peer, which is in the mesh.
     pub sent: Vec<u8>,
 }
@@ -31,13 +33,14 @@ pub(crate) fn peer(number: u8) -> Option<PeerId> {
     PeerId::from_bytes(&[&[0x12, 32][..], &[number; 32]].concat()).ok()
 }
 
-/// Feeds RPCs to a fresh router.
-pub(crate) fn hear(stream: &[u8]) -> Option<Heard> {
+/// Feeds RPCs to a fresh router that has IDs of this version.
+pub(crate) fn hear(stream: &[u8], version: Version) -> Option<Heard> {
     static RULES: LazyLock<Option<WireRules>> =
         LazyLock::new(|| NetworkRules::builtin("mainnet").ok().as_ref().map(WireRules::new));
     let (forwarder, listener, now) = (peer(2)?, peer(3)?, Instant::now());
     let (events, mut handed_up) = tokio::sync::mpsc::channel(QUEUE);
     let mut router = Router::new(peer(1)?, RULES.as_ref()?, events, Arc::default());
+    router.ids = IdsInUse::only(version);
     router.join(Topic { fork: SsvFork::Alan, subnet: SubnetId::new(0)? }, now);
     let greeting = [wire::subscribe([TOPIC], true), Control::graft(TOPIC).frame()].concat();
     for id in [forwarder, listener] {
@@ -50,7 +53,7 @@ pub(crate) fn hear(stream: &[u8]) -> Option<Heard> {
     let (mut taken, mut sent) = (Vec::new(), Vec::new());
     while let Ok(NetworkEvent::Message(message)) = handed_up.try_recv() {
         router.apply_verdict(&message.receipt, Verdict::Accept, Urgency::Now, now);
-        taken.push((message.data.to_vec(), message.receipt.id));
+        taken.push((message.data.to_vec(), message.receipt.message_id()));
     }
     loop {
         let mut write = Vec::new();

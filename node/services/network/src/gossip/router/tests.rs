@@ -1,6 +1,7 @@
 //! The router on a clock of the test's, with peers that are byte strings.
 
 mod forwarders;
+mod glamsterdam;
 mod new_streams;
 
 use std::sync::Arc;
@@ -258,7 +259,7 @@ fn large_messages_are_declined_and_not_sent_to_those_who_decline() {
     world.judge(&receipt, Verdict::Accept, Urgency::Medium);
     assert_eq!(world.who_got(&peers, &Got::IDontWant), [1, 2, 3, 4, 5, 6]);
     world.wait(2 * HOLDS[0]);
-    world.says(&peers[1], &Control::idontwant(Id::of(&large)).frame());
+    world.says(&peers[1], &Control::idontwant(Id::v1(&large)).frame());
     assert_eq!(world.who_got(&peers, &message(&large)), [2, 3, 4, 5, 6, 7]);
 }
 
@@ -348,7 +349,7 @@ fn peers_outside_the_mesh_hear_of_a_message_four_times_and_get_it_three_times() 
     world.router.publish(topic(1), b"m", world.now).unwrap();
     (0..5).for_each(|_| world.heartbeat());
     assert_eq!((world.got(&outside), world.got(&mesh[0])), (vec![Got::IHave(1); 4], vec![message(b"m")]));
-    world.says(&outside, &Control::iwant(&[Id::of(b"m"); 5]).frame());
+    world.says(&outside, &Control::iwant(&[Id::v1(b"m"); 5]).frame());
     assert_eq!(world.got(&outside), vec![message(b"m"); 3]);
 }
 
@@ -357,15 +358,15 @@ fn two_peers_are_asked_for_a_message_and_one_that_never_delivers_loses_score() {
     let mut world = World::new();
     let peers = world.mesh();
     let announce = |world: &mut World, peer, ids: &[Id]| world.says(peer, &Control::ihave(NAME, ids).frame());
-    peers[1..4].iter().for_each(|peer| announce(&mut world, peer, &[Id::of(b"m"); 2]));
+    peers[1..4].iter().for_each(|peer| announce(&mut world, peer, &[Id::v1(b"m"); 2]));
     assert_eq!(world.who_got(&peers, &Got::IWant(1)), [1, 2]);
 
     for beat in 0..7_u32 {
         let invented: Vec<_> =
-            (0..2000_u32).map(|number| Id::of(&(beat << 16 | number).to_be_bytes())).collect();
+            (0..2000_u32).map(|number| Id::v1(&(beat << 16 | number).to_be_bytes())).collect();
         announce(&mut world, &peers[0], &invented);
         assert_eq!(world.got(&peers[0]), [Got::IWant(MAX_IDS)]);
-        announce(&mut world, &peers[1], &[Id::of(&beat.to_le_bytes()[..3])]);
+        announce(&mut world, &peers[1], &[Id::v1(&beat.to_le_bytes()[..3])]);
         assert!(world.brings(&peers[1], &beat.to_le_bytes()[..3]).is_some());
         world.heartbeat();
     }
@@ -389,7 +390,7 @@ fn peers_beyond_ten_at_one_address_all_lose_score() {
 fn a_forgery_with_the_id_of_a_message_does_not_hide_it_and_costs_honest_peers_nothing() {
     let (honest, forged) =
         (b"an honest commit", [*b"a forged", 0xd38e_2325_2312_685d_u64.to_le_bytes()].concat());
-    assert_eq!(Id::of(honest), Id::of(&forged));
+    assert_eq!(Id::v1(honest), Id::v1(&forged));
     let mut world = World::new();
     let peers = world.mesh();
     let forgery = world.brings(&peers[0], &forged).unwrap();
@@ -397,7 +398,7 @@ fn a_forgery_with_the_id_of_a_message_does_not_hide_it_and_costs_honest_peers_no
     world.judge(&forgery, Verdict::Reject("signature"), Urgency::Now);
     world.judge(&receipt, Verdict::Accept, Urgency::Now);
     assert_eq!(world.got(&peers[3]), [message(honest)]);
-    world.says(&peers[3], &Control::iwant(&[Id::of(honest)]).frame());
+    world.says(&peers[3], &Control::iwant(&[Id::v1(honest)]).frame());
     assert_eq!(world.got(&peers[3]), [message(honest)]);
     (0..7).for_each(|_| world.heartbeat());
     assert!(world.brings(&peers[2], honest).is_none());
@@ -420,7 +421,7 @@ fn a_peer_that_cannot_be_asked_keeps_us_from_asking_nobody_else() {
     let peers = world.mesh();
     while world.router.peers.get_mut(&peers[0]).unwrap().outbox.queue_hint(&[0; 1024]) {}
     for peer in [0, 0, 1] {
-        world.says(&peers[peer], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
+        world.says(&peers[peer], &Control::ihave(NAME, &[Id::v1(b"m")]).frame());
     }
     assert_eq!(world.got(&peers[1]), [Got::IWant(1)]);
 }
@@ -431,7 +432,7 @@ fn a_message_that_was_turned_away_is_asked_for_and_taken_from_another_peer() {
     let peers = world.mesh();
     let receipt = world.brings(&peers[0], b"m").unwrap();
     world.router.turn_away(&receipt);
-    world.says(&peers[1], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
+    world.says(&peers[1], &Control::ihave(NAME, &[Id::v1(b"m")]).frame());
     assert_eq!(world.got(&peers[1]), [Got::IWant(1)]);
     assert!(world.brings(&peers[1], b"m").is_some());
 }
@@ -470,7 +471,7 @@ fn only_peers_that_may_announce_are_pinged_often() {
 fn a_mesh_peer_that_announces_is_pinged_at_once() {
     let mut world = World::new();
     let peer = world.mesh()[0];
-    let announcement = Control::ihave(NAME, &[Id::of(b"m")]).frame();
+    let announcement = Control::ihave(NAME, &[Id::v1(b"m")]).frame();
     world.wait(7 * HEARTBEAT);
     world.says(&peer, &announcement);
     assert_eq!(pings(&mut world, &[peer]), [[1, 4, 8, 12, 24]]);

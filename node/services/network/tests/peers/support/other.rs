@@ -36,7 +36,10 @@ pub fn swarm<B: NetworkBehaviour>(key: &Keypair, behaviour: B) -> Swarm<B> {
 pub fn gossip(author: MessageAuthenticity) -> gossipsub::Behaviour {
     let mut config = gossipsub::ConfigBuilder::default();
     config.validation_mode(ValidationMode::None).max_transmit_size(network::MAX_MESSAGE_BYTES);
-    config.message_id_fn(|message| network::message_id(&message.data).into());
+    let rules = super::rules();
+    config.message_id_fn(move |message| {
+        network::message_id(&rules, super::topic(114), &message.data).unwrap().as_bytes().into()
+    });
     gossipsub::Behaviour::new(author, config.build().unwrap()).unwrap()
 }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use network::{
-    InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerId, PublishError, Topic,
+    GossipId, InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerId, PublishError,
+    Topic,
 };
 use tokio::sync::mpsc;
 use types::{OperatorId, RunnerRole, Slot, SsvFork, SubnetId};
@@ -83,7 +84,7 @@ impl Line {
         Self { first, middle: handle, last, outcomes }
     }
 
-    pub async fn try_publish(&self, topic: Topic, data: Vec<u8>) -> Result<[u8; 12], PublishError> {
+    pub async fn try_publish(&self, topic: Topic, data: Vec<u8>) -> Result<GossipId, PublishError> {
         self.first.handle.publish(topic, data).await
     }
 

@@ -12,7 +12,7 @@ fn honest_and_forged() -> (Vec<u8>, Vec<u8>) {
 impl World {
     /// The places of those who are asked for a message when all of them announce it.
     fn asked_for(&mut self, peers: &[PeerId], data: &[u8]) -> Vec<usize> {
-        peers.iter().for_each(|peer| self.says(peer, &Control::ihave(NAME, &[Id::of(data)]).frame()));
+        peers.iter().for_each(|peer| self.says(peer, &Control::ihave(NAME, &[Id::v1(data)]).frame()));
         self.who_got(peers, &Got::IWant(1))
     }
 }
@@ -35,7 +35,7 @@ fn a_message_without_a_readable_author_is_taken_at_no_cost_and_only_a_copy_with_
             if !is_judged_first {
                 world.judge(&receipt, Verdict::Accept, Urgency::Now);
             }
-            let entry = world.router.cache.by_id(Id::of(b"m")).unwrap();
+            let entry = world.router.cache.by_id(Id::v1(b"m")).unwrap();
             let named = Message {
                 author: &peers[3].to_bytes(),
                 data: b"m",
@@ -144,8 +144,8 @@ fn a_peer_that_asks_gets_a_message_that_it_declined_and_one_in_its_name_under_ou
     let receipt = world.brings_as(&peer, &asker.to_bytes(), NAME, b"m").unwrap();
     world.judge(&receipt, Verdict::Accept, Urgency::Now);
     world.got(&asker);
-    world.says(&asker, &Control::idontwant(Id::of(b"m")).frame());
-    world.says(&asker, &Control::iwant(&[Id::of(b"m"); 3]).frame());
+    world.says(&asker, &Control::idontwant(Id::v1(b"m")).frame());
+    world.says(&asker, &Control::iwant(&[Id::v1(b"m"); 3]).frame());
     let mut bytes = Vec::new();
     world.router.peers.get_mut(&asker).unwrap().outbox.take_next_write(&mut bytes);
     let (author, topic) = (&world.router.own_id, NAME.as_bytes());

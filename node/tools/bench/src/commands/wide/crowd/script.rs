@@ -55,7 +55,7 @@ pub struct Message {
     pub is_selection_proof: bool,
     pub bringers: Seats,
     /// Its id, if it is large enough for IDONTWANT.
-    pub id: Option<[u8; 12]>,
+    pub id: Option<Vec<u8>>,
 }
 
 /// The gossip of one slot.
@@ -84,6 +84,7 @@ impl Setting {
         let mut rng = ChaCha20Rng::seed_from_u64(slot.get());
         let mut script = Script { slot, messages: Vec::new(), copies: vec![Vec::new(); self.peers] };
         for (place, Said { payload, topic, data }) in said.into_iter().enumerate() {
+            let id = (data.len() >= IDONTWANT_FROM).then(|| network::message_id(&self.rules, topic, &data));
             let topic = topics.binary_search(&topic).ok().context("a message on no topic of the node")?;
             let mut seats: [usize; SEATS] = std::array::from_fn(|seat| seat);
             seats.shuffle(&mut rng);
@@ -100,7 +101,7 @@ impl Setting {
                 signatures: payload.signers.len(),
                 is_selection_proof: payload.kind == Kind::SelectionProofs,
                 bringers,
-                id: (data.len() >= IDONTWANT_FROM).then(|| network::message_id(&data)),
+                id: id.transpose()?.map(|id| id.as_bytes().to_vec()),
                 data,
             });
         }

@@ -73,7 +73,7 @@ pub struct Tally {
     tables: Vec<Table>,
     plays: BTreeMap<Slot, Play>,
     /// The messages that the node may say IDONTWANT of.
-    by_id: HashMap<[u8; 12], (Slot, usize)>,
+    by_id: HashMap<Vec<u8>, (Slot, usize)>,
     /// Why a peer has stopped.
     pub failure: Option<String>,
 }
@@ -101,7 +101,7 @@ impl Tally {
         let slot = script.slot;
         ensure!(!self.plays.contains_key(&slot), "slot {slot} is played twice");
         let messages = script.messages.iter().enumerate();
-        self.by_id.extend(messages.filter_map(|(place, message)| Some((message.id?, (slot, place)))));
+        self.by_id.extend(messages.filter_map(|(place, message)| Some((message.id.clone()?, (slot, place)))));
         let play = Play {
             script: Arc::clone(script),
             start,
@@ -209,7 +209,7 @@ mod tests {
             tally.hear(peer, &Heard::Subscription { topic: b"t", is_on: true }, start);
             assert!(tally.graft(peer));
         }
-        let (rpc, data, id) = (vec![0; 9], b"data".to_vec(), Some([1; 12]));
+        let (rpc, data, id) = (vec![0; 9], b"data".to_vec(), Some(vec![1; 12]));
         let message =
             Message { rpc, data, topic: 0, signatures: 1, is_selection_proof: true, bringers: 0b11, id };
         let script = Script { slot: SLOT, messages: vec![message], copies: vec![vec![COPY]; 2] };
