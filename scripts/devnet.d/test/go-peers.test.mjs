@@ -1,7 +1,7 @@
 // The judges of the scenario go-peers must notice what it is there to find.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { brokenEnds, distancesOf, judgeCut, judgeLosses, judgeOddities } from "../scenarios/go-peers/judge.mjs";
+import { brokenEnds, distancesOf, judgeCut, judgeLosses, judgeOddities, refusalsOfHonestNodes, requestsToOperators } from "../scenarios/go-peers/judge.mjs";
 import { FULL, GO_PEERS, LINKS } from "../scenarios/go-peers/plan.mjs";
 
 const OPERATORS = [1, 2, 3, 4].map((number) => `operator-${number}`);
@@ -20,6 +20,18 @@ test("Go peers of both versions are restarted and cut", () => {
     const names = FULL.mishaps.flatMap((mishap) => mishap[kind] ?? []);
     assert.equal(new Set(GO_PEERS.filter(({ name }) => names.includes(name)).map(({ version }) => version)).size, 2);
   }
+});
+
+test("requests count by the kind of their id, only to operators, and outlast a restart", () => {
+  const asked = (peer, requestedByOldId, requestedByNewId) => view("core-1", peer, { requestedByOldId, requestedByNewId });
+  assert.deepEqual(requestsToOperators([asked("operator-1", 3, 0), asked("core-2", 9, 9)]), { byOldId: 3, byNewId: 0 });
+  assert.deepEqual(requestsToOperators([asked("operator-1", 3, 1), asked("operator-1", 0, 2), asked("operator-2", 1, 1)]), { byOldId: 4, byNewId: 3 });
+});
+
+test("only the fork excuses a repeat", () => {
+  const refused = (peer, why) => ({ type: "refused", peer, why });
+  const fault = refused("operator-1", "step repeated");
+  assert.deepEqual(refusalsOfHonestNodes([refused("operator-1", "repeated at the fork"), refused("odd", "bad signature"), fault]), [fault]);
 });
 
 test("an outage excuses the streams of its own links, while it lasts", () => {

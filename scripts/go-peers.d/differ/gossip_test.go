@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cespare/xxhash/v2"
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-msgio"
 
 	"capstan/gopeers/oddities"
+	"capstan/gopeers/ssv"
 )
 
 // The topic and the peers of node/services/network/src/gossip/router/probe.rs, and ssv's limit.
@@ -29,12 +29,23 @@ var own, forwarder, listener, stranger = peerID(1), peerID(2), peerID(3), peerID
 
 func peerID(n byte) []byte { return append([]byte{0x12, 32}, bytes.Repeat([]byte{n}, 32)...) }
 
+// A side of the fork Glamsterdam, as the question that puts Capstan's router there.
+type era string
+
+const (
+	beforeFork era = "hear"
+	afterFork  era = "hear-glamsterdam"
+)
+
 // The id that ssv gives to a message with data (network/topics/msg_id.go).
-func messageID(m *pb.Message) string {
+func (e era) messageID(m *pb.Message) string {
+	if e == afterFork {
+		return ssv.TopicID(m.GetTopic(), m.GetData())
+	}
 	if _, err := peer.IDFromBytes(m.GetFrom()); err != nil {
 		return namelessID
 	}
-	return string(binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(m.GetData()))) + "\x00\x00\x00\x00"
+	return ssv.DataID(m.GetData())
 }
 
 // Any data counts as valid, on both sides.
@@ -44,7 +55,7 @@ func verdict(m *pb.Message) oddities.Verdict {
 	switch {
 	case m.Signature != nil:
 		return oddities.Penalised
-	case messageID(m) == namelessID:
+	case beforeFork.messageID(m) == namelessID:
 		return oddities.Nameless
 	default:
 		return oddities.Relayed
@@ -85,7 +96,8 @@ func FuzzGossip(f *testing.F) {
 
 func compareRPC(raw []byte) {
 	// Whatever a neighbour sends us, Go must take what we make of it.
-	relayedMessages(hear(raw))
+	beforeFork.relayedMessages(beforeFork.hear(raw))
+	afterFork.relayedMessages(afterFork.hear(raw))
 	rpc, err := decode(raw)
 	if err != nil {
 		count("refused by Go")
@@ -97,13 +109,14 @@ func compareRPC(raw []byte) {
 	passing := slices.DeleteFunc(rpc.Publish, func(m *pb.Message) bool { return !isOurs(m) || !verdict(m).Passes() })
 	if len(passing) > 0 {
 		count("passed on by Go")
-		compareRelay(passing)
+		beforeFork.compareRelay(passing)
+		afterFork.compareRelay(passing)
 	}
 }
 
 // A Go peer forwards these messages to Capstan, which has another Go peer in its mesh.
-func compareRelay(messages []*pb.Message) {
-	heard := hear(must(encode(&pb.RPC{Publish: messages})))
+func (e era) compareRelay(messages []*pb.Message) {
+	heard := e.hear(must(encode(&pb.RPC{Publish: messages})))
 	if slices.Contains(heard, "ended") {
 		defect("a forwarder loses its stream")
 		return
@@ -112,18 +125,18 @@ func compareRelay(messages []*pb.Message) {
 		defect("a forwarder loses score")
 		return
 	}
-	relayed := relayedMessages(heard)
+	relayed := e.relayedMessages(heard)
 	for _, m := range messages {
 		hasItsData := func(other *pb.Message) bool { return bytes.Equal(other.Data, m.Data) }
 		copies := slices.DeleteFunc(slices.Clone(messages), func(other *pb.Message) bool { return !hasItsData(other) })
-		named := slices.DeleteFunc(slices.Clone(copies), func(m *pb.Message) bool { return messageID(m) == namelessID })
+		named := slices.DeleteFunc(slices.Clone(copies), func(m *pb.Message) bool { return e.messageID(m) == namelessID })
 		isListeners := slices.ContainsFunc(copies, func(m *pb.Message) bool { return bytes.Equal(m.From, listener) })
 		taken := fmt.Sprintf("taken %x ", m.Data)
 		at := slices.IndexFunc(heard, func(item string) bool { return strings.HasPrefix(item, taken) })
 		switch isRelayed := slices.ContainsFunc(relayed, hasItsData); {
 		case at < 0:
 			defect("a message is not taken")
-		case len(named) > 0 && heard[at] != taken+hex.EncodeToString([]byte(messageID(named[0]))):
+		case len(named) > 0 && heard[at] != taken+hex.EncodeToString([]byte(e.messageID(named[0]))):
 			defect("a message has another id")
 		case len(named) == 0 && isRelayed:
 			// ssv validates it again under that id, and rejects a duplicate.
@@ -134,12 +147,12 @@ func compareRelay(messages []*pb.Message) {
 	}
 }
 
-func hear(rpc []byte) []string {
-	return ask("hear %x", append(binary.AppendUvarint(nil, uint64(len(rpc))), rpc...))
+func (e era) hear(rpc []byte) []string {
+	return ask("%s %x", e, append(binary.AppendUvarint(nil, uint64(len(rpc))), rpc...))
 }
 
 // What the listener reads on Capstan's stream. None of it may cost Capstan anything.
-func relayedMessages(heard []string) (all []*pb.Message) {
+func (e era) relayedMessages(heard []string) (all []*pb.Message) {
 	stream := must(hex.DecodeString(strings.TrimPrefix(heard[0], "sent ")))
 	for reader := msgio.NewVarintReaderSize(bytes.NewReader(stream), maxRPCBytes); ; {
 		raw, err := reader.ReadMsg()
@@ -154,7 +167,7 @@ func relayedMessages(heard []string) (all []*pb.Message) {
 		for _, m := range rpc.Publish {
 			if m.Signature != nil || bytes.Equal(m.From, listener) {
 				defect("we lose score at a Go peer")
-			} else if len(m.Data) > 0 && messageID(m) == namelessID {
+			} else if len(m.Data) > 0 && e.messageID(m) == namelessID {
 				defect("we relay a message that Go knows by another id")
 			}
 			all = append(all, m)
@@ -168,7 +181,7 @@ func parts(rpc *pb.RPC) (all []string) {
 	ids := func(ids []string) (text string) {
 		for _, id := range ids {
 			// No message has any other.
-			if len(id) == 12 && id[8:] == "\x00\x00\x00\x00" {
+			if len(id) == ssv.TopicIDSize || len(id) == 12 && id[8:] == "\x00\x00\x00\x00" {
 				text += hex.EncodeToString([]byte(id))
 			}
 		}
@@ -247,7 +260,7 @@ func (t *tape) author() []byte {
 
 func (t *tape) control() []byte {
 	id := func(number uint64) []byte {
-		return t.bytesField(number, mostly(t, 4, append(t.take(8), 0, 0, 0, 0), nil, []byte(namelessID), bytes.Repeat([]byte{0xff}, 12)))
+		return t.bytesField(number, mostly(t, 4, append(t.take(8), 0, 0, 0, 0), nil, []byte(namelessID), bytes.Repeat([]byte{0xff}, 12), bytes.Repeat([]byte{0xff}, ssv.TopicIDSize)))
 	}
 	switch kind := uint64(1 + t.below(6)); kind {
 	case 1:

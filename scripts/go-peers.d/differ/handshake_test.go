@@ -19,8 +19,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/record"
 )
 
-// What Capstan reads of a handshake at most (node/services/network/src/handshake/codec.rs). ssv has no limit.
-const maxEnvelopeBytes = 4096
+// What ssv 2.5.2 and Capstan read of a handshake at most.
+const maxEnvelopeBytes = 8192
 
 // A peer's description, by the rules of ssv's network/records.
 type nodeInfo struct {
@@ -57,7 +57,7 @@ func FuzzHandshake(f *testing.F) {
 
 func compareHandshake(envelope []byte) {
 	if len(envelope) > maxEnvelopeBytes {
-		count("longer than Capstan reads")
+		count("longer than either reads")
 		return
 	}
 	ours := ask("handshake %x", envelope)

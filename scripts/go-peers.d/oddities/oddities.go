@@ -19,7 +19,7 @@ type Verdict string
 const (
 	// Relayed under the id of its data.
 	Relayed Verdict = "relayed"
-	// Nameless is relayed under the one id of all messages without a readable author, and so once in 385 s.
+	// Nameless is relayed under the one id of all messages without a readable author, and so once in 385 s. Glamsterdam ends that.
 	Nameless Verdict = "nameless"
 	// Penalised for its signature.
 	Penalised Verdict = "penalised"

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"encoding/binary"
 	"math"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -24,19 +22,18 @@ const (
 	expectedMessages = 14
 )
 
-// dataID is the id of a message that has an author.
-func dataID(m *pb.Message) string {
-	return string(append(binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(m.GetData())), 0, 0, 0, 0))
-}
-
-func messageID(m *pb.Message) string {
+func (p *plan) messageID(m *pb.Message) string {
 	if len(m.GetData()) == 0 {
 		return "invalid:empty"
 	}
-	if _, err := peer.IDFromBytes(m.GetFrom()); err != nil {
+	if p.Chain.HasGlamsterdam() {
+		return ssv.TopicID(m.GetTopic(), m.GetData())
+	}
+	// Messages without an author share one id, so a Go node passes on one in 385 s. A forwarder acts as if that time were always over.
+	if _, err := peer.IDFromBytes(m.GetFrom()); err != nil && p.Nodes[p.self].Role != "forwarder" {
 		return "invalid:peer_id_error"
 	}
-	return dataID(m)
+	return ssv.DataID(m.GetData())
 }
 
 // decay is the factor that leaves a hundredth after so many epochs.
@@ -70,15 +67,10 @@ func (p *plan) gossipOptions() []pubsub.Option {
 	for subnet := range ssv.Subnets {
 		known = append(known, p.Chain.Topic(ssv.Alan, subnet), p.Chain.Topic(ssv.Boole, subnet))
 	}
-	id := messageID
-	if p.Nodes[p.self].Role == "forwarder" {
-		// Messages without an author share one id, so a Go node passes on one in 385 s. This one acts as if that time were always over.
-		id = dataID
-	}
 	return []pubsub.Option{
 		pubsub.WithGossipSubParams(mesh),
 		pubsub.WithMessageSignaturePolicy(pubsub.StrictNoSign),
-		pubsub.WithMessageIdFn(id),
+		pubsub.WithMessageIdFn(p.messageID),
 		pubsub.WithMaxMessageSize(maxRPCSize),
 		pubsub.WithSeenMessagesTTL(seenFor),
 		pubsub.WithPeerOutboundQueueSize(512),

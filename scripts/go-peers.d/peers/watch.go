@@ -36,8 +36,9 @@ type neighbour struct {
 	IsSubscribed bool `json:"isSubscribed"`
 	Received     int  `json:"received"`
 	Sent         int  `json:"sent"`
-	// Messages that it announced and was asked for.
-	Requested int `json:"requested"`
+	// Messages that it announced and was asked for, by their ids before Glamsterdam and from then on.
+	RequestedByOldID int `json:"requestedByOldId"`
+	RequestedByNewID int `json:"requestedByNewId"`
 }
 
 // watch is the router's tracer, for both versions of the library.
@@ -91,11 +92,17 @@ func (w *watch) follow(kind string, id peer.ID, data []byte) {
 	}
 }
 
-func requestsIn(rpc *pubsub.RPC) (ids int) {
-	for _, request := range rpc.GetControl().GetIwant() {
-		ids += len(request.GetMessageIDs())
+func (n *neighbour) count(sent *pubsub.RPC) {
+	n.Sent += len(sent.GetPublish())
+	for _, request := range sent.GetControl().GetIwant() {
+		for _, id := range request.GetMessageIDs() {
+			if len(id) == ssv.TopicIDSize {
+				n.RequestedByNewID++
+			} else {
+				n.RequestedByOldID++
+			}
+		}
 	}
-	return ids
 }
 
 func (w *watch) DeliverMessage(m *pubsub.Message) {
@@ -111,7 +118,7 @@ func (w *watch) DuplicateMessage(m *pubsub.Message) {
 }
 
 func (w *watch) SendRPC(rpc *pubsub.RPC, to peer.ID) {
-	w.note(to, func(n *neighbour) { n.Sent, n.Requested = n.Sent+len(rpc.GetPublish()), n.Requested+requestsIn(rpc) })
+	w.note(to, func(n *neighbour) { n.count(rpc) })
 	if w.host.isOperator(to) {
 		for _, m := range rpc.GetPublish() {
 			w.follow("forwarded", to, m.GetData())

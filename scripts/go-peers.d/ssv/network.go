@@ -47,11 +47,12 @@ func (c Committee) Subnet(fork Fork) int {
 	return int(hash[31]) % Subnets
 }
 
-// Network is a network that changes from Alan to Boole.
+// Network is a network that changes from Alan to Boole and, independently, to the message ids of Glamsterdam.
 type Network struct {
 	Name                      string
 	GenesisMillis, SlotMillis int64
 	SlotsPerEpoch, BooleSlot  int64
+	GlamsterdamSlot           int64
 	Domains                   map[Fork]uint32
 }
 
@@ -62,6 +63,14 @@ func (n Network) Start(slot int64) time.Time {
 
 // Slot is the current one, and 0 before genesis.
 func (n Network) Slot() int64 { return max(0, time.Now().UnixMilli()-n.GenesisMillis) / n.SlotMillis }
+
+// HasGlamsterdam tells whether that fork has begun, by this machine's clock.
+func (n Network) HasGlamsterdam() bool { return n.Slot() >= n.GlamsterdamSlot }
+
+// In this epoch a message may come under both of its ids.
+func (n Network) isGlamsterdamEpoch() bool {
+	return n.HasGlamsterdam() && n.Slot() < n.GlamsterdamSlot+n.SlotsPerEpoch
+}
 
 // ForkOf gives the fork whose rules hold for the duties of a slot.
 func (n Network) ForkOf(slot int64) Fork {

@@ -18,16 +18,19 @@ const (
 	UnknownOperator Refusal = "unknown operator"
 	WrongDomain     Refusal = "wrong domain"
 	WrongTopic      Refusal = "wrong topic"
+	RepeatedAtFork  Refusal = "repeated at the fork"
 )
 
 // IsIgnored tells the refusals without a penalty.
-func (r Refusal) IsIgnored() bool { return r == UnknownOperator || r == WrongDomain || r == WrongTopic }
+func (r Refusal) IsIgnored() bool {
+	return slices.Contains([]Refusal{UnknownOperator, WrongDomain, WrongTopic, RepeatedAtFork}, r)
+}
 
 const committeeRole = 0
 
 var roles = map[Fork][]uint32{Alan: {0, 1, 2, 3, 4, 5}, Boole: {0, 2, 4, 5, 6}}
 
-// Validator has those of the Go node's rules that need neither duties nor a clock: form, signatures, fork, and no step twice.
+// Validator has those of the Go node's rules that need neither duties nor their times: form, signatures, fork, and no step twice.
 type Validator struct {
 	Network Network
 	// All committees are on the subnets of this one.
@@ -36,7 +39,7 @@ type Validator struct {
 	steps     sync.Map
 }
 
-// What a signer may do once. The Go node keeps this apart for each forwarder.
+// What a signer may do once. The Go node keeps this apart for each forwarder; without one, it is what any has brought.
 type step struct {
 	forwarder, id            string
 	slot                     int64
@@ -65,7 +68,11 @@ func (v *Validator) Validate(forwarder, topic string, data []byte) (*Message, Fo
 	if refusal := v.verify(m); refusal != "" || len(m.Signers) > 1 {
 		return m, fork, refusal
 	}
-	it.forwarder, it.id, it.kind, it.from = forwarder, string(m.id), m.kind, m.Signers[0]
+	it.id, it.kind, it.from = string(m.id), m.kind, m.Signers[0]
+	if _, isKnown := v.steps.LoadOrStore(it, true); isKnown && v.Network.isGlamsterdamEpoch() {
+		return m, fork, RepeatedAtFork
+	}
+	it.forwarder = forwarder
 	if _, isRepeated := v.steps.LoadOrStore(it, true); isRepeated {
 		return m, fork, "step repeated"
 	}

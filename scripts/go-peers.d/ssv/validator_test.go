@@ -5,6 +5,7 @@ import (
 	"crypto/rsa"
 	"slices"
 	"testing"
+	"time"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -13,7 +14,8 @@ func TestVerdicts(t *testing.T) {
 		t.Fatal(err)
 	}
 	const alan, boole = "ssv.v2.114", "/ssv/local/boole/11"
-	network := Network{Name: "local", BooleSlot: 16, Domains: map[Fork]uint32{Alan: 0x402, Boole: 0x403}}
+	network := Network{Name: "local", GenesisMillis: time.Now().UnixMilli(), SlotMillis: time.Hour.Milliseconds(), SlotsPerEpoch: 8,
+		BooleSlot: 16, GlamsterdamSlot: 8, Domains: map[Fork]uint32{Alan: 0x402, Boole: 0x403}}
 	neverForks := network
 	neverForks.BooleSlot = 1000
 	validator := Validator{Network: network, Committee: Committee{1, 2, 3, 4}, Keys: map[uint64]*rsa.PublicKey{1: &key.PublicKey}}
@@ -51,6 +53,12 @@ func TestVerdicts(t *testing.T) {
 			if _, _, got := validator.Validate("d", alan, data); got == "" || got == "step repeated" {
 				t.Errorf("a message that is changed or ends at byte %d passes", at)
 			}
+		}
+	}
+	for _, want := range []Refusal{RepeatedAtFork, "step repeated"} {
+		validator.Network.GlamsterdamSlot -= network.SlotsPerEpoch
+		if _, _, got := validator.Validate("a", alan, good); got != want {
+			t.Errorf("with Glamsterdam in slot %d: got %q, want %q", validator.Network.GlamsterdamSlot, got, want)
 		}
 	}
 }

@@ -2,7 +2,7 @@
 import { countBy } from "../../lib/maps.mjs";
 import { examples } from "../../lib/report.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { brokenEnds, distancesOf, isOperator, judgeCut, judgeLosses, judgeOddities, viewsIn } from "./judge.mjs";
+import { brokenEnds, distancesOf, isOperator, judgeCut, judgeLosses, judgeOddities, refusalsOfHonestNodes, requestsToOperators, viewsIn } from "./judge.mjs";
 import { DISTANCE, GO_PEERS, LINKS, ODD, SHORT_KEY, VERSIONS } from "./plan.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Line, Outage, View } from "./judge.mjs" */
@@ -34,8 +34,9 @@ function claimSetting({ report, plan }, { lines, views, operators }) {
   report.check(`no two operators were ever fewer than ${DISTANCE} hops apart`, distances.every((hops) => hops === DISTANCE), distances.join(", "));
   const last = [...new Map(lines.filter((line) => line.type === "sample").map((line) => [line.by, line])).values()];
   const lost = sum(last.map(({ lostSegments = 0 }) => lostSegments));
-  const requested = sum(viewsIn(last).filter(({ peer }) => isOperator(peer)).map((view) => view.requested ?? 0));
-  report.check("segments were lost, and Go peers asked operators for announced messages", lost > 0 && requested > 0, `${lost} segments, ${requested} messages`);
+  report.check("segments were lost", lost > 0, `${lost} segments`);
+  const { byOldId, byNewId } = requestsToOperators(views);
+  report.check("Go peers asked operators for announced messages, before and after Glamsterdam", byOldId > 0 && byNewId > 0, `${byOldId} by the old id, ${byNewId} by the new one`);
   const signed = ["alan", "boole"].map((fork) => ({ fork, counts: plan.operators.map((operator) => Math.max(...last.map(({ signatures }) => signatures?.[fork][operator] ?? 0))) }));
   report.check(
     `Go peers verified signatures of every operator on the topic and with the domain of each fork; the key of operator ${SHORT_KEY.operator} has ${SHORT_KEY.bits} bits`,
@@ -75,8 +76,8 @@ function claimScores({ report }, { lines, views }) {
     const [lowest = 0, highest = 0] = [scores[0], scores.at(-1)];
     report.check(claim, lowest >= 0 && highest > 0, `${all.length} samples from ${lowest.toFixed(2)} to ${highest.toFixed(2)}${counted(all.filter(({ score }) => score < 0), ({ by, peer }) => `${peer} at ${by}`)}`);
   }
-  const refused = lines.filter((line) => line.type === "refused").filter(({ peer }) => peer !== ODD);
-  report.check("no Go peer rejected or ignored a message of an honest node", refused.length === 0, `${refused.length}${counted(refused, ({ peer, why }) => `${why} from ${peer}`)}`);
+  const refused = refusalsOfHonestNodes(lines);
+  report.check("no Go peer rejected or ignored a message of an honest node, except repeats in the epoch of Glamsterdam", refused.length === 0, `${refused.length}${counted(refused, ({ peer, why }) => `${why} from ${peer}`)}`);
   const ofOdd = new Map(views.filter(({ peer }) => peer === ODD).map(({ by, score }) => [by, score]));
   const neighbours = LINKS.filter(({ from }) => from === ODD).map(({ to }) => to);
   const lenient = neighbours.filter((name) => !((ofOdd.get(name) ?? 0) < 0));

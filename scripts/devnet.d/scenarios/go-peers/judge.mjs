@@ -5,7 +5,7 @@ import { ODD } from "./plan.mjs";
 
 /**
  * What a node thinks of another. Only Go peers count messages: since their start.
- * @typedef {{ score: number, connections: number, isSubscribed: boolean, received?: number, sent?: number, requested?: number }} Neighbour
+ * @typedef {{ score: number, connections: number, isSubscribed: boolean, received?: number, sent?: number, requestedByOldId?: number, requestedByNewId?: number }} Neighbour
  */
 
 /** @typedef {{ type: "sample", neighbours: Record<string, Neighbour>, signatures?: Record<string, Record<string, number>>, lostSegments?: number }} Sample */
@@ -75,6 +75,23 @@ export function judgeLosses(lines, outages) {
   const unplanned = all.filter((line) => !isPlanned(outages, line)).sort((a, b) => a.millis - b.millis);
   return { planned: all.length - unplanned.length, unplanned };
 }
+
+/**
+ * The messages that Go peers asked operators for, by the kind of their id. A Go peer's counts begin anew when it restarts, so its highest is taken.
+ * @param {View[]} views
+ */
+export function requestsToOperators(views) {
+  const links = [...Map.groupBy(views.filter(({ peer }) => isOperator(peer)), ({ by, peer }) => `${by}>${peer}`).values()];
+  /** @param {"requestedByOldId" | "requestedByNewId"} count */
+  const total = (count) => links.reduce((sum, link) => sum + Math.max(...link.map((view) => view[count] ?? 0)), 0);
+  return { byOldId: total("requestedByOldId"), byNewId: total("requestedByNewId") };
+}
+
+/**
+ * Refusals of what honest nodes sent. A message that is under way at Glamsterdam comes under both of its ids, and the second is rightly ignored.
+ * @param {Line[]} lines
+ */
+export const refusalsOfHonestNodes = (lines) => lines.filter((line) => line.type === "refused").filter(({ peer, why }) => peer !== ODD && why !== "repeated at the fork");
 
 /**
  * The ends of honest links that are not connected and subscribed in their last sample.

@@ -79,7 +79,8 @@ export async function startGoPeers(net, { keyFile, window, passes }) {
     publicKeys[operator] = await publicKeyOf(net, file("operator.json"));
   }
   const { alan, boole } = domainsOf(readFileSync(layout.networkFile, "utf8"));
-  const chain = { name: "local", genesisMillis, slotMillis, slotsPerEpoch: SLOTS_PER_EPOCH, booleSlot: firstSlotOf(Number(plan.forks.boole)), domains: { alan: Number(alan), boole: Number(boole) } };
+  const forks = { glamsterdamSlot: firstSlotOf(Number(plan.forks.glamsterdam)), booleSlot: firstSlotOf(Number(plan.forks.boole)) };
+  const chain = { name: "local", genesisMillis, slotMillis, slotsPerEpoch: SLOTS_PER_EPOCH, ...forks, domains: { alan: Number(alan), boole: Number(boole) } };
   const odd = { name: ODD, committee: STRANGERS.operators, signer: STRANGERS.signer, keyFile, passes, ...window };
   writeFileSync(planFile(layout), JSON.stringify({ chain, committee: plan.operators, publicKeys, nodes, links: LINKS, loss: LOSS, odd }));
 

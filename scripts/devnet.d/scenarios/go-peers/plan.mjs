@@ -78,17 +78,18 @@ function topology() {
 export const { peers: GO_PEERS, links: LINKS } = topology();
 
 /**
- * @param {number} boole
+ * Glamsterdam comes without Gloas, whose roles the Go peers do not know.
+ * @param {{ glamsterdam: number, boole: number }} forks
  * @returns {Plan}
  */
-const planWith = (boole) => ({
+const planWith = (forks) => ({
   name: "go-peers",
   operators: OPERATORS,
   validators: 16,
   helper: null,
   clusters: [{ account: 5, operators: OPERATORS, first: 0, last: 15 }],
   beacons: ["beacon"],
-  forks: { fulu: 0, boole },
+  forks: { fulu: 0, ...forks },
   shardCommitteePeriod: 64,
   keyBits: { [SHORT_KEY.operator]: SHORT_KEY.bits },
   // Before Boole each member's contribution is a consensus of its own, which every Go peer would have to carry.
@@ -97,11 +98,12 @@ const planWith = (boole) => ({
 
 /** @type {Form} */
 export const FULL = {
-  plan: planWith(6),
+  plan: planWith({ glamsterdam: 3, boole: 6 }),
   epochs: 10,
   passes: 5,
   mishaps: [
     { slot: 12, cut: ["gateway-2-1", "gateway-3-2"] },
+    // in the epoch of Glamsterdam
     { slot: 26, restart: ["core-3", "gateway-1-2", "gateway-4-1"] },
     { slot: 33, restart: ["operator-1"] },
     // while it is on the topics of both forks

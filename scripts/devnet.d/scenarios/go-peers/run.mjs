@@ -19,7 +19,7 @@ import { registerStrangers } from "./strangers.mjs";
 /** @import { Line, Outage } from "./judge.mjs" */
 /** @import { Form, Mishap } from "./plan.mjs" */
 
-/** The strangers register in this time, and the Go peers and the operators start. */
+/** The Go peers and the operators start in this time. */
 const GENESIS_DELAY_SECONDS = 25;
 /** Go's multiplexer gives a silent connection up after 40 s at most. */
 const CUT_MILLIS = 45_000;
@@ -93,11 +93,15 @@ export function goPeersScenario({ plan, epochs, passes, mishaps }) {
     const { layout, processes, program } = net;
     step("building the Go peers");
     net.tools.goPeers = await buildGoPeers();
-    await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step });
+    let keyFile = "";
+    const whenRegistered = async () => {
+      step("registering the strangers' committee");
+      keyFile = await registerStrangers(net);
+    };
+    await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step, whenRegistered });
     await startProxies(layout, processes);
     await net.open();
-    step("registering the strangers' committee");
-    names = await startGoPeers(net, { keyFile: await registerStrangers(net), window, passes });
+    names = await startGoPeers(net, { keyFile, window, passes });
     for (const operator of plan.operators) net.startOperator(operator);
     step(`${GO_PEERS.length} Go peers and ${plan.operators.length} operators are started in slot ${net.slot}`);
     await awaitGenesis(layout);
@@ -116,7 +120,7 @@ export function goPeersScenario({ plan, epochs, passes, mishaps }) {
       samples.push(...(await sampleOperators(net, names)));
       complaints.push(...(await complaintsOf(net)));
     };
-    net.report.section(`${epochs} epochs among Go peers, Boole from epoch ${plan.forks.boole}`);
+    net.report.section(`${epochs} epochs among Go peers, Glamsterdam from epoch ${plan.forks.glamsterdam}, Boole from epoch ${plan.forks.boole}`);
     for (const mishap of mishaps) outages.push(...(await suffer(net, mishap)));
     await net.reach(window.to + SETTLING_SLOTS);
     await net.onSlot(net.slot);

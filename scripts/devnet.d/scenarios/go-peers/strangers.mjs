@@ -1,5 +1,5 @@
 // The committee whose messages the odd peer sends.
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { valueAt } from "../../lib/maps.mjs";
 import { range } from "../../lib/plans.mjs";
 import { writePlainKey } from "../../network/setup/operators.mjs";
@@ -13,9 +13,10 @@ const ACCOUNTS = 7;
 
 /**
  * Registers operators up to the committee's last, and its validators. Gives the key file of the odd peer's operator.
+ * It comes before genesis is dated: so shortly before Glamsterdam the commands would refuse.
  * @param {Network} net
  */
-export async function registerStrangers({ layout, capstan, plan, state }) {
+export async function registerStrangers({ layout, capstan, plan }) {
   const { account, operators, signer, validators } = STRANGERS;
   const numbers = range({ first: plan.operators.length + 1, last: Math.max(...operators) });
   /** @type {Map<number, string>} */
@@ -29,6 +30,8 @@ export async function registerStrangers({ layout, capstan, plan, state }) {
     }
   };
   await Promise.all(range({ first: 0, last: ACCOUNTS - 1 }).map(register));
-  await assignValidators(layout, capstan, { account, address: state.accounts[account], indices: validators, operators });
+  /** @type {{ available_accounts: string[] }} */
+  const { available_accounts: addresses } = JSON.parse(readFileSync(layout.path("execution", "accounts.json"), "utf8"));
+  await assignValidators(layout, capstan, { account, address: addresses[account], indices: validators, operators });
   return valueAt(files, signer);
 }
