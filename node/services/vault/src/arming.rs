@@ -91,6 +91,7 @@ impl Vault {
         let mut closed = Vec::new();
         let recorded = SlashingDbTxn::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
+            let mut by_validator = None;
             for (share, floor) in shares {
                 let old = tables.watermarks(&share.share)?;
                 let kept = old.filter(|row| row.armed && arming == LoadReason::Resume);
@@ -103,6 +104,17 @@ impl Vault {
                 let imported =
                     tables.watermarks(&share.validator)?.filter(|row| row.known_validator().is_none());
                 let watermarks = imported.map_or(watermarks, |row| watermarks.fieldwise_max(row.watermarks));
+                // A floor is only as right as the clock and the beacon node. What the validator's earlier
+                // shares signed here is certain.
+                let watermarks = if old.is_some_and(|row| row.armed) {
+                    watermarks
+                } else {
+                    let by_validator = match &by_validator {
+                        Some(read) => read,
+                        None => by_validator.insert(tables.watermarks_by_validator()?),
+                    };
+                    watermarks.fieldwise_max(by_validator.get(&share.validator).copied().unwrap_or_default())
+                };
                 let armed = kept.is_some() || floor.certainty == FloorStatus::Known;
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));

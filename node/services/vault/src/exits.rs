@@ -195,7 +195,7 @@ impl SlashingDbTxn<'_, '_> {
     }
 
     /// Removes a validator's pending voluntary exit request.
-    fn remove_exit(&mut self, validator: &PublicKeyBytes) -> Result<()> {
+    pub(crate) fn remove_exit(&mut self, validator: &PublicKeyBytes) -> Result<()> {
         Ok(self.0.remove(HistoryTable::Exits, &validator.0)?)
     }
 }

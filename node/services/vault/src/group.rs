@@ -80,11 +80,24 @@ impl Vault {
     /// have them. They are recomputed here from the target watermarks in `rows`. Call this after
     /// [`merge_replicated_rows`] with the same rows, and before this node signs.
     ///
+    /// That node may also have signed with another share of the same validator, if its registry differed. So
+    /// each loaded share is raised to the highest watermarks of its validator.
+    ///
     /// # Errors
     /// The database failed.
     pub fn inherit_temporary_floors(&self, rows: &[ReplicatedRow]) -> Result<()> {
         let floors = &self.keys.floors;
+        let shares = history::read_shares(&self.history)?;
         SlashingDbTxn::transact(&self.history, |tables| {
+            let by_validator = tables.watermarks_by_validator()?;
+            for (share, _) in &shares {
+                if let Some(own) =
+                    tables.watermarks(share)?.filter(|own| own.armed || floors.get(share).is_some())
+                {
+                    let watermarks = by_validator.get(&own.validator).copied().unwrap_or(own.watermarks);
+                    tables.update_watermarks(share, Some(own), WatermarksRow { watermarks, ..own })?;
+                }
+            }
             for shared in infer_temporary_floor(rows) {
                 let (share, floor) = shared?;
                 let open = floors.get(&share);

@@ -1,6 +1,8 @@
 //! Reads and writes the rows of the slashing protection database. `migrations/history` documents their
 //! layout.
 
+use std::collections::HashMap;
+
 use store::{HistoryDb, HistoryTable, Table as _, Transaction};
 use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot};
 
@@ -164,6 +166,20 @@ impl SlashingDbTxn<'_, '_> {
     pub(crate) fn watermarks(&mut self, share: &PublicKeyBytes) -> Result<Option<WatermarksRow>> {
         let stored = self.0.get(HistoryTable::Marks, &share.0)?;
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
+    }
+
+    /// Returns the highest watermarks of each validator, over all the shares that it has had here.
+    pub(crate) fn watermarks_by_validator(&mut self) -> Result<HashMap<PublicKeyBytes, Watermarks>> {
+        let mut highest = HashMap::<_, Watermarks>::new();
+        // The table's keys are 48-byte public keys, so this range covers every row.
+        for (_, value) in self.0.rows_between(HistoryTable::Marks, &[], &[0xff; 49])? {
+            let row = WatermarksRow::decode(&value)?;
+            if let Some(validator) = row.known_validator() {
+                let known = highest.entry(validator).or_default();
+                *known = known.fieldwise_max(row.watermarks);
+            }
+        }
+        Ok(highest)
     }
 
     /// Writes a key share's row of watermarks, replacing any earlier one.

@@ -48,7 +48,8 @@
 //! The database keeps one row of watermarks per share. It also keeps the recent attestations and blocks with
 //! their signing roots. These distinguish a repeated request from a double vote, and let an auditor check
 //! that no two recorded attestations are slashable ([`interchange::share_reports`]). Rows are keyed by the
-//! share's public key, since the share is what signs (ssv `ssvsigner/ekm`).
+//! share's public key, since the share is what signs (ssv `ssvsigner/ekm`). A validator's new share starts
+//! with the watermarks of its earlier ones.
 //!
 //! # Deviations from the Go node
 //!
@@ -76,6 +77,7 @@ mod permit;
 mod recovery;
 mod remote;
 mod request;
+mod retire;
 pub mod rules;
 mod served;
 mod sign;
@@ -95,6 +97,7 @@ pub use object::{NonSlashable, NonSlashableRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, SignerId};
 pub use remote::{EncryptedShare, PendingSignatures, RemoteSigning};
 pub use request::{Message, Request, SigningRootCache};
+pub use retire::retire_shares;
 pub use served::{MAX_SERVED_SHARES, Session, SignerVault};
 pub use sign::ShareSignature;
 pub use stopwatch::{SigningIo, SigningIoTimer};

@@ -123,3 +123,66 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     assert_eq!(vault.bind_shares(&given).unwrap(), [signer(1), strangers(7)]);
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 }
+
+/// Share 2, made from the key of validator 1.
+fn split_again() -> SecretShare {
+    SecretShare { validator: signer(1).validator, ..share(2) }
+}
+
+fn new_share_attests(vault: &Vault, source: u64, target: u64) -> bool {
+    let signer = split_again().signer();
+    super::grants(vault, crate::AttestationRequest { signer, ..attestation(2, source, target, 2) })
+}
+
+/// A floor rests on the clock and on a beacon node, and both may be behind.
+#[test]
+fn a_new_share_contradicts_nothing_that_an_earlier_share_of_its_validator_signed() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(attests(&armed(folder.path(), 1), 1, 29, 30));
+    let vault = open(folder.path());
+    vault.load_shares(vec![split_again(), share(3)], super::floor(19, 20), LoadReason::Anew).unwrap();
+    assert!(!new_share_attests(&vault, 29, 30), "a double vote");
+    assert!(!new_share_attests(&vault, 28, 31), "a surround vote");
+    assert!(new_share_attests(&vault, 30, 31));
+    assert!(attests(&vault, 3, 20, 21), "another validator is not held back");
+}
+
+#[test]
+fn nor_what_another_machine_of_its_group_signed_with_one() {
+    let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let (active, shared) = super::group::member(first.path());
+    let (spare, _) = super::group::member(second.path());
+    active.load_shares(vec![share(1)], super::floor(9, 10), LoadReason::Anew).unwrap();
+    spare.load_shares(vec![split_again()], super::floor(9, 10), LoadReason::Anew).unwrap();
+    assert!(attests(&active, 1, 29, 30));
+
+    let rows = shared.0.lock().unwrap().clone().unwrap();
+    let position = crate::group::replication_position(active.slashing_db()).unwrap().unwrap();
+    let chain = spare.chain().beacon.genesis.genesis_validators_root;
+    crate::group::merge_replicated_rows(spare.slashing_db(), chain, position, &rows).unwrap();
+    spare.inherit_temporary_floors(&rows).unwrap();
+    assert!(!new_share_attests(&spare, 29, 30));
+    assert!(new_share_attests(&spare, 30, 31));
+}
+
+#[test]
+fn a_retired_share_keeps_its_history_and_loses_its_exit_request() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = armed(folder.path(), 2);
+    assert!(attests(&vault, 1, 29, 30));
+    vault.put_exit(PendingExit { slot: Slot(960), validator: signer(1).validator }).unwrap();
+    drop(vault);
+
+    let vault = open(folder.path());
+    for _interrupted in 0..2 {
+        let mut retired = crate::retire_shares(vault.slashing_db()).unwrap();
+        retired.sort();
+        assert_eq!(retired, [signer(1), signer(2)]);
+    }
+    assert_eq!(vault.pending_exits().unwrap(), []);
+    assert!(!attests(&vault, 1, 30, 31), "it is not registered");
+    // The very same shares, on the new contract.
+    vault.load_shares(vec![share(1), share(2)], super::floor(19, 20), LoadReason::Resume).unwrap();
+    assert!(!attests(&vault, 1, 28, 31) && attests(&vault, 1, 30, 31));
+    assert!(!attests(&vault, 2, 19, 20) && attests(&vault, 2, 20, 21));
+}
