@@ -22,7 +22,17 @@ impl Instance {
         if message.root() != proposal.root() {
             return Err(RefusalCode::ProposedDataMismatch.into());
         }
-        Ok(())
+        self.check_commit_is_canonical(message)
+    }
+
+    /// Refuses a commit unless it is byte for byte the one that we would sign for its round and root. A
+    /// decided message has a single body, which every signature in it must cover.
+    fn check_commit_is_canonical(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+        let canonical = self.create_commit_for_round(message.round(), message.root())?;
+        if message.signed().ssv_message == canonical.message {
+            return Ok(());
+        }
+        Err(RefusalCode::CommitMessageInvalid.into())
     }
 
     /// Applies the checks common to single commits and decided messages: structure, type, height and signers.
@@ -46,14 +56,10 @@ impl Instance {
         if !message.full_data_matches_root() {
             return Err(RefusalCode::RootHashInvalid.into());
         }
-        Ok(())
+        self.check_commit_is_canonical(message)
     }
 
     /// Stores a valid commit, and decides the instance if that completes a quorum.
-    ///
-    /// Two valid commits for the same value can differ in fields that validation ignores. Only byte-identical
-    /// commits count towards one quorum, because the decided message that we build from them has a single
-    /// body, which every signature must cover.
     pub(crate) fn accept_commit(
         &mut self,
         message: &Arc<ProcessingMessage>,
@@ -62,7 +68,7 @@ impl Instance {
         if !self.state.commits.add_if_new_signer(Arc::clone(message)) || self.state.decided {
             return Ok(());
         }
-        let quorum = self.state.commits.identical_messages(message);
+        let quorum = self.state.commits.longest_unique_signers(message.round(), message.root());
         if !self.committee().has_quorum(quorum.signers.len()) {
             return Ok(());
         }

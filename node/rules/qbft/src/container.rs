@@ -74,28 +74,8 @@ impl MessageContainer {
     /// On a tie, the first set found is returned.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
-        self.largest_signer_set(round, |message| message.root() == root)
-    }
-
-    /// Returns the stored messages whose signed bytes are identical to those of `like`, so that their
-    /// signatures can be aggregated. If some of them share a signer, returns the subset that covers the most
-    /// operators without counting any twice.
-    #[must_use]
-    pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
-        self.largest_signer_set(like.round(), |message| {
-            message.signed().ssv_message == like.signed().ssv_message
-        })
-    }
-
-    /// Among the messages of `round` for which `keep` is `true`, returns the set with the most signers in
-    /// which no operator signs twice.
-    fn largest_signer_set(
-        &self,
-        round: Round,
-        keep: impl Fn(&ProcessingMessage) -> bool,
-    ) -> UniqueSigners<'_> {
-        let matching: Vec<&ProcessingMessage> =
-            self.round_messages(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();
+        let held = self.round_messages(round).iter().map(Arc::as_ref);
+        let matching: Vec<&ProcessingMessage> = held.filter(|message| message.root() == root).collect();
         let mut longest = UniqueSigners::default();
         for start in 0..matching.len() {
             let candidate = UniqueSigners::from_messages(matching.iter().skip(start).copied());

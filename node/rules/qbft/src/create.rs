@@ -66,7 +66,16 @@ impl Instance {
     /// # Errors
     /// None in practice: a commit has no justifications that could exceed a size limit.
     pub fn create_commit(&self, root: Root) -> Result<UnsignedMessage, Refusal> {
-        self.encode_draft(MessageDraft::new(QbftMessageType::Commit, self.state.round, root))
+        self.create_commit_for_round(self.state.round, root)
+    }
+
+    /// Creates a commit for `root` in any round.
+    pub(crate) fn create_commit_for_round(
+        &self,
+        round: Round,
+        root: Root,
+    ) -> Result<UnsignedMessage, Refusal> {
+        self.encode_draft(MessageDraft::new(QbftMessageType::Commit, round, root))
     }
 
     /// Creates a round change to `round`. If we have prepared a value, the message includes that value and

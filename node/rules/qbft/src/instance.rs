@@ -6,7 +6,6 @@ use sha2::{Digest, Sha256};
 use types::{MessageId, OperatorId, QbftMessageType, RefusalCode, Round, Slot};
 
 use crate::config::{Committee, Config};
-use crate::embedding;
 use crate::ports::RefuseAllValues;
 use crate::{
     Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, UnsignedMessage, Value, ValueCheck,
@@ -175,7 +174,6 @@ impl Instance {
             }
             QbftMessageType::Prepare => {
                 self.check_received_prepare(&message)?;
-                embedding::check_prepare_size(&message)?;
                 self.accept_prepare(message, effects)
             }
             QbftMessageType::Commit => {
@@ -184,7 +182,6 @@ impl Instance {
             }
             QbftMessageType::RoundChange => {
                 self.check_round_change(&message, message.round(), message.full_data())?;
-                embedding::check_round_change_size(&message)?;
                 self.accept_round_change(message, effects)
             }
             QbftMessageType::Other(_) => Err(RefusalCode::MessageTypeInvalid.into()),
@@ -240,6 +237,18 @@ impl Instance {
             return Ok(());
         }
         Err(RefusalCode::WrongMessageHeight.into())
+    }
+
+    /// Refuses a message that was signed for another instance. The other duties of a slot have the same
+    /// height, operators and leaders, so nothing else tells their messages from ours. The controller sees only
+    /// the outermost message, not those in its justifications.
+    ///
+    /// [`ProcessingMessage::validate`] has checked that the message id outside equals the identifier inside.
+    pub(crate) fn check_identifier(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+        if message.qbft_message().message_id() == Some(self.state.id) {
+            return Ok(());
+        }
+        Err(RefusalCode::MessageIdentifierInvalid.into())
     }
 
     /// Checks that a message has exactly one signer and that this signer is a committee member. Returns the

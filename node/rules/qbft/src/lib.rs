@@ -30,7 +30,12 @@
 //! vectors compare, so the order of checks matters. Each module holds the checks of one message type in that
 //! order.
 //!
+//! Every message that counts, received or in a justification at any depth, must have the instance's
+//! identifier. As in ssv-spec, a justification that the proposal does not need is not read, and so counts for
+//! nothing: any in round 1, and the prepares when no round change has a prepared value.
+//!
 //! # Deviations
+//! * A commit must be byte for byte the one that we would sign, as in ssv 2.5.2.
 //! * A round change to a round past the cut-off is not stored. ssv-spec stores it, and f + 1 of them would
 //!   move it to a round in which it does nothing. No honest operator sends one, and the limit on rounds
 //!   bounds the container.
@@ -46,7 +51,7 @@ pub mod container;
 mod controller;
 mod create;
 mod effect;
-mod embedding;
+mod full_data;
 mod input;
 mod instance;
 mod justification;
@@ -65,7 +70,7 @@ pub use config::{CUT_OFF_ROUND, Committee, Config, INSTANCE_CAPACITY};
 pub use container::MessageContainer;
 pub use controller::Controller;
 pub use effect::{Effect, Step};
-pub use embedding::without_unused_full_data;
+pub use full_data::without_unused_full_data;
 pub use input::{Input, InstanceInput};
 pub use instance::Instance;
 pub use keys::CommitteeKeys;

@@ -99,13 +99,17 @@ impl ProcessingMessage {
         }
     }
 
-    /// Applies the stateless checks of ssv-spec (`SignedSSVMessage.Validate`, `Message.Validate`).
+    /// Applies the stateless checks of ssv-spec (`ProcessingMessage.Validate`).
     ///
     /// # Errors
     /// The code of the first check that fails.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         self.signed.validate()?;
-        self.qbft.validate()
+        self.qbft.validate()?;
+        if self.qbft.message_id() != Some(self.signed.ssv_message.msg_id) {
+            return Err(RefusalCode::MessageIdentifierInvalid);
+        }
+        Ok(())
     }
 
     /// Decodes the message's `round_change_justification` field. In a proposal it holds round changes, and in

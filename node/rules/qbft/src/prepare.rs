@@ -37,7 +37,7 @@ impl Instance {
             return Err(RefusalCode::ProposedDataMismatch.into());
         }
         self.check_signer_is_member(message)?;
-        Ok(())
+        self.check_identifier(message)
     }
 
     /// Checks a prepare that is embedded in a justification, including its RSA signature.

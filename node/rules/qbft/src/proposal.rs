@@ -11,6 +11,7 @@ impl Instance {
     /// Checks a proposal's leader, value, justification and round. The checks run in the same order as in
     /// ssv-spec.
     pub(crate) fn check_proposal(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+        self.check_identifier(message)?;
         self.check_height(message)?;
         let signer = self.check_signer_is_member(message)?;
         if signer != self.leader(message.round()) {

@@ -38,9 +38,6 @@ pub enum Refusal {
     /// This node has no instance for the height: it never started one, or has evicted it.
     #[error("no consensus instance at this height")]
     NoInstance,
-    /// The message is valid, but too large to embed in the justification of a later message.
-    #[error("the message is too large to embed in another message")]
-    TooLargeToCarry,
     /// An outgoing message would exceed an SSZ size limit, so it was not sent.
     #[error("the outgoing message exceeds its size limit")]
     TooLarge,
@@ -61,7 +58,6 @@ impl Refusal {
             | Self::PreparesNoQuorum
             | Self::NotHighestPrepared
             | Self::NoInstance
-            | Self::TooLargeToCarry
             | Self::TooLarge => None,
         }
     }

@@ -39,8 +39,9 @@ impl Instance {
         message.single_signer()?;
         message.validate()?;
         self.check_signer_is_member(message)?;
+        self.check_identifier(message)?;
         match message.prepared_round() {
-            // The sender has prepared no value, so the root, full data and justification are not checked.
+            // The sender has prepared no value, so the root and the full data mean nothing.
             None => Ok(()),
             Some(prepared) => self.check_prepare_quorum(message, prepared, round, full_data),
         }

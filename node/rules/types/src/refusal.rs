@@ -2,7 +2,8 @@
 //!
 //! The numbers are those of the Boole fork (`ssv-spec types/error.go`). They are never sent; the test vectors
 //! assert them, and a failed duty is recorded with one. Alan numbered two more codes and shifted the rest by
-//! two: only the test vectors need that mapping.
+//! two: only the test vectors need that mapping. Codes above 92 came after Boole, and ssv-spec numbers them
+//! otherwise.
 
 /// Defines the codes with their numbers and one line each.
 macro_rules! refusal_codes {
@@ -74,8 +75,8 @@ refusal_codes! {
     CheckpointMismatch = 27, "proposed checkpoints differ from our own view";
     MessageIdCommitteeIdMismatch = 28, "message id of another committee";
     MessageTypeInvalid = 29, "unknown message type";
-    MessageRoundInvalid = 30, "round 0";
-    MessageIdentifierInvalid = 31, "identifier of a wrong length or of another controller";
+    MessageRoundInvalid = 30, "round 0, or a commit with a data round";
+    MessageIdentifierInvalid = 31, "identifier of a wrong length or of another instance";
     ReconstructSignature = 32, "the reconstructed BLS signature does not verify";
     SlashableAttestation = 33, "slashing protection refused";
     DecidedWrongInstance = 34, "decided message for another height than the running instance";
@@ -137,6 +138,8 @@ refusal_codes! {
     InvalidCommitteeMember = 90, "malformed committee member";
     InvalidValidatorDuty = 91, "malformed validator duty";
     BeaconVoteNilCheckpoint = 92, "a checkpoint of the vote is missing";
+    UnexpectedJustification = 93, "a justification on a message that takes none";
+    JustificationWithFullData = 94, "a message in a justification has full data";
 }
 
 #[cfg(test)]
@@ -145,7 +148,7 @@ mod tests {
 
     #[test]
     fn numbers_are_consecutive_from_one() {
-        assert_eq!(RefusalCode::ALL.len(), 92);
+        assert_eq!(RefusalCode::ALL.len(), 94);
         for (index, code) in RefusalCode::ALL.iter().enumerate() {
             assert_eq!(usize::try_from(code.code()).unwrap(), index + 1);
         }

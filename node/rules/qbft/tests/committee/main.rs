@@ -13,6 +13,7 @@ mod joined;
 mod members;
 mod messages;
 mod one_bad;
+mod other_instance;
 mod rules;
 mod votes;
 mod world;

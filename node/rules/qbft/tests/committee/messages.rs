@@ -8,8 +8,8 @@ use qbft::{
 };
 use types::message::full_data_root;
 use types::{
-    ByteList, Decode, Encode, MessageId, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage,
-    Slot, Thresholds,
+    ByteList, Decode, Encode, List, MessageId, OperatorId, QbftMessage, QbftMessageType, Round,
+    SignedSsvMessage, Slot, SsvMessage, Thresholds,
 };
 
 use crate::world::{AnyValue, CUT_OFF, HashSigner, sign, value_of};
@@ -89,14 +89,25 @@ pub fn proposal(
     sign(OperatorId(signer), instance(signer, round).create_proposal(value, &changes, prepares).unwrap())
 }
 
+/// Changes the SSV message and signs again.
+pub fn resigned(signed: &SignedSsvMessage, change: impl FnOnce(&mut SsvMessage)) -> SignedSsvMessage {
+    let mut unsigned =
+        UnsignedMessage { message: signed.ssv_message.clone(), full_data: signed.full_data.clone() };
+    change(&mut unsigned.message);
+    sign(signed.operator_ids[0], unsigned)
+}
+
 /// Changes the inner message and signs again.
 pub fn altered(signed: &SignedSsvMessage, change: impl FnOnce(&mut QbftMessage)) -> SignedSsvMessage {
     let mut inner = QbftMessage::from_ssz_bytes(&signed.ssv_message.data).unwrap();
     change(&mut inner);
-    let mut unsigned =
-        UnsignedMessage { message: signed.ssv_message.clone(), full_data: signed.full_data.clone() };
-    unsigned.message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();
-    sign(signed.operator_ids[0], unsigned)
+    resigned(signed, |message| message.data = ByteList::new(inner.as_ssz_bytes()).unwrap())
+}
+
+/// Replaces the round-change justification, in which a round change has its prepares.
+pub fn with_justifications(signed: &SignedSsvMessage, items: &[SignedSsvMessage]) -> SignedSsvMessage {
+    let items = items.iter().map(|item| ByteList::new(item.as_ssz_bytes()).unwrap()).collect();
+    altered(signed, |inner| inner.round_change_justification = List::new(items).unwrap())
 }
 
 pub fn with_empty_signature(mut signed: SignedSsvMessage) -> SignedSsvMessage {

@@ -2,12 +2,13 @@
 
 use std::collections::VecDeque;
 
-use qbft::{Effect, ProcessingMessage, Refusal, Step, UnsignedMessage, Value, without_unused_full_data};
+use qbft::{Effect, Step, UnsignedMessage, Value, without_unused_full_data};
 use types::message::{MAX_FULL_DATA_LEN, full_data_root};
-use types::{ByteList, Encode, List, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
+use types::{ByteList, MsgType, OperatorId, QbftMessageType, RefusalCode, Round, SignedSsvMessage};
 
 use crate::messages::{
-    altered, feed, instance, message, prepare, prepared_change, prepares, proposal, unprepared_change,
+    altered, commit, feed, instance, message, prepare, prepared_change, proposal, resigned,
+    unprepared_change, with_justifications,
 };
 use crate::world::{sign, value_of};
 
@@ -16,11 +17,6 @@ fn junk(bytes: usize) -> SignedSsvMessage {
     let mut junk = unprepared_change(3, 2);
     junk.ssv_message.data = ByteList::new(vec![0; bytes]).unwrap();
     junk
-}
-
-fn with_justifications(signed: &SignedSsvMessage, items: &[SignedSsvMessage]) -> SignedSsvMessage {
-    let items = items.iter().map(|item| ByteList::new(item.as_ssz_bytes()).unwrap()).collect();
-    altered(signed, |inner| inner.round_change_justification = List::new(items).unwrap())
 }
 
 fn proposed(steps: &[Step]) -> Vec<&UnsignedMessage> {
@@ -48,85 +44,60 @@ fn assert_proposes(steps: &[Step], leader: u64, round: u64, value: &Value) {
 }
 
 #[test]
-fn an_odd_commit_counts_for_itself_alone() {
+fn a_commit_that_differs_from_ours_in_any_byte_is_refused_and_stops_no_decision() {
     let value = value_of(0);
-    let commit =
-        |signer| sign(OperatorId(signer), instance(signer, 1).create_commit(full_data_root(&value)).unwrap());
-    // No rule looks at the round of the data of a commit.
-    let odd = altered(&commit(2), |inner| inner.data_round = Round(1));
-    for at in 0..4 {
-        let mut commits = vec![commit(1), commit(3), commit(4)];
-        commits.insert(at, odd.clone());
+    let sound = commit(2, 1, &value);
+    // It decodes to the same message: four zero bytes are an empty list.
+    let longer = ByteList::new([&sound.ssv_message.data[..], &[0; 4]].concat()).unwrap();
+    for (odd, code) in [
+        (altered(&sound, |inner| inner.data_round = Round(1)), RefusalCode::MessageRoundInvalid),
+        (with_justifications(&sound, &[junk(1)]), RefusalCode::UnexpectedJustification),
+        (resigned(&sound, |outer| outer.msg_type = MsgType::Dkg), RefusalCode::CommitMessageInvalid),
+        (resigned(&sound, |outer| outer.data = longer), RefusalCode::CommitMessageInvalid),
+    ] {
         let mut own = instance(1, 1);
         assert_eq!(feed(&mut own, proposal(1, 1, &value, &[], &[])).refusal, None);
-        let steps: Vec<_> = commits.into_iter().map(|commit| feed(&mut own, commit)).collect();
-        assert!(steps.iter().all(|step| step.refusal.is_none()), "{steps:?}");
-        let [Effect::Decided(decided)] = &steps.iter().flat_map(|step| &step.effects).collect::<Vec<_>>()[..]
-        else {
-            panic!("{steps:?}");
-        };
+        assert_eq!(feed(&mut own, odd).refusal, Some(code.into()));
+        let [.., last] = [1, 3, 4].map(|signer| feed(&mut own, commit(signer, 1, &value)));
+        let [Effect::Decided(decided)] = &last.effects[..] else { panic!("{last:?}") };
         assert_eq!(decided.operator_ids[..], [1, 3, 4].map(OperatorId));
     }
 }
 
+/// A leader that kept one of these would make a proposal that the others refuse, or that is too large to send.
 #[test]
-fn a_round_change_that_no_proposal_can_carry_is_refused() {
-    let fat = with_justifications(&unprepared_change(3, 2), &[junk(40_000), junk(40_000)]);
-    let honest = [1, 2, 4].map(|signer| unprepared_change(signer, 2));
-    for at in 0..3 {
-        let mut changes = honest.to_vec();
-        changes.insert(at, fat.clone());
-        let steps = leader_hears(&changes);
-        assert_eq!(steps[at].refusal, Some(Refusal::TooLargeToCarry));
+fn a_round_change_with_more_than_it_needs_is_refused_and_stops_no_proposal() {
+    let value = value_of(1);
+    let [first, second, third] = [1, 2, 3].map(|signer| prepare(signer, 1, &value).signed().clone());
+    let prepared = |third| {
+        with_justifications(&prepared_change(3, 2, 1, &value), &[first.clone(), second.clone(), third])
+    };
+    let unprepared = with_justifications(&unprepared_change(3, 2), &[junk(40_000), junk(40_000)]);
+    let with_data = SignedSsvMessage { full_data: value.clone(), ..third.clone() };
+    for (odd, code) in [
+        (unprepared, RefusalCode::UnexpectedJustification),
+        (prepared(with_justifications(&third, &[junk(4_000)])), RefusalCode::UnexpectedJustification),
+        (prepared(with_data), RefusalCode::JustificationWithFullData),
+    ] {
+        let honest = [1, 2, 4].map(|signer| unprepared_change(signer, 2));
+        let steps = leader_hears(&[&[odd], &honest[..]].concat());
+        assert_eq!(steps[0].refusal, Some(code.into()));
         assert_proposes(&steps, 2, 2, &value_of(0));
     }
 }
 
 #[test]
-fn prepares_of_a_round_change_count_as_a_proposal_carries_them() {
-    let value = value_of(1);
-    let with = |third: SignedSsvMessage| {
-        let [first, second, _] = prepares(1, &value).try_into().unwrap();
-        let items = [first, second].map(|prepare: ProcessingMessage| prepare.signed().clone());
-        with_justifications(&prepared_change(3, 2, 1, &value), &[items.as_slice(), &[third]].concat())
-    };
-    let third = prepare(3, 1, &value).signed().clone();
-    let honest = [unprepared_change(1, 2), unprepared_change(4, 2)];
-
-    // A proposal leaves the full data of a prepare out.
-    let mut with_data = third.clone();
-    with_data.full_data = Value::new(vec![0; 20_000]).unwrap();
-    assert_proposes(&leader_hears(&[&[with(with_data)], &honest[..]].concat()), 2, 2, &value);
-
-    let long = with_justifications(&third, &[junk(4_000)]);
-    let steps = leader_hears(&[&[with(long)], &honest[..], &[unprepared_change(2, 2)]].concat());
-    assert_eq!(steps[0].refusal, Some(Refusal::TooLargeToCarry));
-    assert_proposes(&steps, 2, 2, &value_of(0));
-}
-
-#[test]
-fn a_prepare_that_no_round_change_can_carry_is_refused() {
+fn a_prepare_with_a_justification_is_refused_and_spoils_no_round_change() {
     let value = value_of(0);
     let mut own = instance(1, 1);
     assert_eq!(feed(&mut own, proposal(1, 1, &value, &[], &[])).refusal, None);
-    let long = with_justifications(prepare(2, 1, &value).signed(), &[junk(4_000)]);
-    assert_eq!(feed(&mut own, long).refusal, Some(Refusal::TooLargeToCarry));
+    let odd = with_justifications(prepare(2, 1, &value).signed(), &[junk(1)]);
+    assert_eq!(feed(&mut own, odd).refusal, Some(RefusalCode::UnexpectedJustification.into()));
     for signer in [1, 3, 4] {
         assert_eq!(feed(&mut own, prepare(signer, 1, &value).signed().clone()).refusal, None);
     }
     let change = own.create_round_change(Round(2)).unwrap();
     assert_eq!(feed(&mut instance(4, 1), sign(OperatorId(1), change)).refusal, None);
-}
-
-#[test]
-fn a_prepare_of_exactly_the_largest_size_is_carried() {
-    let value = value_of(0);
-    let with_junk = |bytes| with_justifications(prepare(2, 1, &value).signed(), &[junk(bytes)]);
-    let room = QbftMessage::MAX_PREPARE_LEN - with_junk(0).ssz_bytes_len();
-    let mut own = instance(1, 1);
-    assert_eq!(feed(&mut own, proposal(1, 1, &value, &[], &[])).refusal, None);
-    assert_eq!(feed(&mut own, with_junk(room + 1)).refusal, Some(Refusal::TooLargeToCarry));
-    assert_eq!(feed(&mut own, with_junk(room)).refusal, None);
 }
 
 /// A proposal of the first round needs no justification, so nothing else would stop a second one.

@@ -7,7 +7,7 @@ use types::{ByteList, Encode, List, OperatorId, RefusalCode, Round, SignedSsvMes
 
 use crate::messages::{
     HEIGHT, ID, altered, config, feed, instance, prepare, prepared_change, prepares, proposal,
-    unprepared_change, with_empty_signature, with_second_signer,
+    unprepared_change, with_empty_signature, with_justifications, with_second_signer,
 };
 use crate::world::{AnyValue, sign, value_of};
 
@@ -72,6 +72,10 @@ fn each_round_change_of_a_proposal_is_judged_in_order() {
         ),
         (with_empty_signature(unprepared_change(3, 2)), RefusalCode::EmptySignature),
         (unprepared_change(2, 2), RefusalCode::RoundChangeNoQuorum),
+        (
+            with_justifications(&unprepared_change(3, 2), &[unprepared_change(4, 2)]),
+            RefusalCode::UnexpectedJustification,
+        ),
         (prepared_change(3, 2, 1, &value_of(2)), RefusalCode::RootHashInvalid),
     ];
     for (third, code) in cases {

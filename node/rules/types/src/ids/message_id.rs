@@ -64,8 +64,8 @@ impl MessageId {
         PublicKeyBytes(self.executor())
     }
 
-    /// The executor read as a committee id: its last 32 bytes. The 16 bytes before are ignored, as in the Go
-    /// node.
+    /// The executor read as a committee id: its last 32 bytes. Gossip validation checks that the 16 bytes
+    /// before are zero.
     #[must_use]
     pub fn committee_id(&self) -> CommitteeId {
         let mut id = [0; 32];

@@ -77,7 +77,14 @@ impl QbftMessage {
         decode_all(&self.prepare_justification)
     }
 
-    /// Runs the message's stateless checks. Justifications must decode; they are not validated here.
+    /// Whether this is a round change whose sender has prepared a value.
+    #[must_use]
+    pub fn is_prepared_round_change(&self) -> bool {
+        self.msg_type == QbftMessageType::RoundChange && self.data_round != Round::NONE
+    }
+
+    /// Runs the message's stateless checks. Justifications must stand where they mean something, decode, and
+    /// have no full data. The messages in them are not validated here.
     ///
     /// # Errors
     /// The code of the first broken rule, in ssv-spec's order.
@@ -85,20 +92,40 @@ impl QbftMessage {
         if self.identifier.len() != MessageId::LEN {
             return Err(RefusalCode::MessageIdentifierInvalid);
         }
-        self.round_change_justifications()?;
-        self.prepare_justifications()?;
-        match self.msg_type {
-            QbftMessageType::Proposal
-            | QbftMessageType::Prepare
-            | QbftMessageType::Commit
-            | QbftMessageType::RoundChange => {}
-            QbftMessageType::Other(_) => return Err(RefusalCode::MessageTypeInvalid),
+        if let QbftMessageType::Other(_) = self.msg_type {
+            return Err(RefusalCode::MessageTypeInvalid);
         }
-        if self.round == Round::NONE {
+        if self.round == Round::NONE || self.is_commit_with_data_round() {
             return Err(RefusalCode::MessageRoundInvalid);
         }
-        Ok(())
+        if self.has_misplaced_justification() {
+            return Err(RefusalCode::UnexpectedJustification);
+        }
+        check_no_full_data(&self.round_change_justifications()?)?;
+        check_no_full_data(&self.prepare_justifications()?)
     }
+
+    /// Whether this is a commit with a data round, which only a round change has a use for.
+    #[must_use]
+    pub fn is_commit_with_data_round(&self) -> bool {
+        self.msg_type == QbftMessageType::Commit && self.data_round != Round::NONE
+    }
+
+    /// Whether the message has a justification that its type does not take. A proposal takes both, and a
+    /// prepared round change its prepares.
+    #[must_use]
+    pub fn has_misplaced_justification(&self) -> bool {
+        self.msg_type != QbftMessageType::Proposal
+            && (!self.prepare_justification.is_empty()
+                || (!self.round_change_justification.is_empty() && !self.is_prepared_round_change()))
+    }
+}
+
+fn check_no_full_data(justification: &[SignedSsvMessage]) -> Result<(), RefusalCode> {
+    if justification.iter().all(|message| message.full_data.is_empty()) {
+        return Ok(());
+    }
+    Err(RefusalCode::JustificationWithFullData)
 }
 
 fn decode_all<const N: usize>(items: &[ByteList<N>]) -> Result<Vec<SignedSsvMessage>, RefusalCode> {

@@ -138,10 +138,50 @@ fn a_consensus_message_checks_itself_in_order() {
     };
     assert_eq!(check(|_| ()), None);
     assert_eq!(check(|m| m.identifier = ByteList::new(vec![0; 55]).unwrap()), Some(31));
-    assert_eq!(check(|m| m.round_change_justification.push(ByteList::empty()).unwrap()), Some(1));
-    assert_eq!(check(|m| m.prepare_justification.push(ByteList::empty()).unwrap()), Some(1));
     assert_eq!(check(|m| m.msg_type = QbftMessageType::Other(4)), Some(29));
     assert_eq!(check(|m| m.round = Round::NONE), Some(30));
+    assert_eq!(check(|m| m.round_change_justification.push(ByteList::empty()).unwrap()), Some(93));
+}
+
+#[test]
+fn only_a_commit_must_lack_a_data_round() {
+    use QbftMessageType::{Commit, Prepare, Proposal, RoundChange};
+    for kind in [Proposal, Prepare, Commit, RoundChange] {
+        let message = QbftMessage { data_round: Round::FIRST, ..qbft(kind) };
+        assert_eq!(message.validate().err(), (kind == Commit).then_some(RefusalCode::MessageRoundInvalid));
+    }
+}
+
+#[test]
+fn justifications_stand_where_they_mean_something_and_have_no_full_data() {
+    use QbftMessageType::{Commit, Prepare, Proposal, RoundChange};
+    let plain = signed(qbft(Prepare).as_ssz_bytes(), 1);
+    let with_data = SignedSsvMessage { full_data: ByteList::new(vec![1]).unwrap(), ..plain.clone() };
+    let items = [
+        (plain.as_ssz_bytes(), None),
+        (with_data.as_ssz_bytes(), Some(RefusalCode::JustificationWithFullData)),
+        (Vec::new(), Some(RefusalCode::UnmarshalSsz)),
+    ];
+    // The type, the data round, and whether each of the two lists may be used.
+    let places = [
+        (Proposal, 0, [true, true]),
+        (RoundChange, 1, [true, false]),
+        (RoundChange, 0, [false, false]),
+        (Prepare, 0, [false, false]),
+        (Prepare, 1, [false, false]),
+        (Commit, 0, [false, false]),
+    ];
+    for (kind, data_round, allowed) in places {
+        for (item, flaw) in &items {
+            let mut first = QbftMessage { data_round: Round(data_round), ..qbft(kind) };
+            let mut second = first.clone();
+            first.round_change_justification.push(ByteList::new(item.clone()).unwrap()).unwrap();
+            second.prepare_justification.push(ByteList::new(item.clone()).unwrap()).unwrap();
+            let expected =
+                allowed.map(|may| if may { *flaw } else { Some(RefusalCode::UnexpectedJustification) });
+            assert_eq!([first.validate().err(), second.validate().err()], expected, "{kind:?} {data_round}");
+        }
+    }
 }
 
 #[test]

@@ -1,37 +1,10 @@
-//! Limits the size of messages that may later be embedded in a justification, and avoids storing duplicate
-//! copies of a QBFT value (full data).
-//!
-//! A proposal embeds the round changes that justify it. Both round changes and proposals embed prepares. The
-//! protocol limits the size of an embedded message, but does not apply that limit when the message is first
-//! received. If we stored a message above the limit, we could later be unable to build our proposal or round
-//! change. So we refuse such a message on arrival.
+//! Avoids storing needless or duplicate copies of a QBFT value (full data).
 
 use std::sync::Arc;
 
-use types::{Decode, Encode, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
+use types::{Decode, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
 
-use crate::{Instance, ProcessingMessage, Refusal, Value};
-
-/// Returns the size in bytes of a message when it is embedded in a justification, without its full data.
-fn embedded_len(message: &ProcessingMessage) -> usize {
-    message.signed().without_full_data().ssz_bytes_len()
-}
-
-/// Refuses a message that takes more than `limit` bytes when embedded in a justification.
-fn check_embedded_len(message: &ProcessingMessage, limit: usize) -> Result<(), Refusal> {
-    if embedded_len(message) > limit { Err(Refusal::TooLargeToCarry) } else { Ok(()) }
-}
-
-/// Refuses a prepare that is too large to embed in the justification of a round change or a proposal.
-pub(crate) fn check_prepare_size(prepare: &ProcessingMessage) -> Result<(), Refusal> {
-    check_embedded_len(prepare, QbftMessage::MAX_PREPARE_LEN)
-}
-
-/// Refuses a round change if it, or one of the prepares that justify it, is too large to embed in a proposal.
-pub(crate) fn check_round_change_size(round_change: &ProcessingMessage) -> Result<(), Refusal> {
-    check_embedded_len(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
-    round_change.prepared_value_proof()?.iter().try_for_each(check_prepare_size)
-}
+use crate::{Instance, ProcessingMessage, Value};
 
 /// Strips the full data from a round change that has no prepared value. QBFT never uses the full data of such
 /// a message, and a sender could attach megabytes of it.
