@@ -21,14 +21,14 @@
 //! matters: a message that breaks two rules must get the same verdict as in other implementations. Rules that
 //! no received message can break have no refusal: an absent message (4, 14), a registry that fails to answer
 //! (12; ours is in memory), data above the consensus limit (16, 29; the SSZ limit is lower), a failing hash
-//! (34; two rules of our own reuse that number).
+//! (34). Rules that it has gained since ssv 2.5.2 share the numbers 20, 34 and 44.
 //!
 //! # Deviations
 //!
-//! * Rule 34: a message that no honest operator sends is not relayed, even if valid. One operator could make
-//!   every node relay megabytes per round.
-//! * Nor is a message whose value was stripped in transit, or a second version of a step, from any peer:
-//!   nodes that reject it would blame us. Nobody is penalised for either (node/decisions/0054).
+//! * Rules 34 and 44 also limit a round change's justifications and an aggregator committee's value. One
+//!   operator could make every node relay megabytes per round.
+//! * A second version of a step is not relayed, from any peer: nodes that reject it would blame us. Nobody is
+//!   penalised for it (node/decisions/0054).
 //! * Fork: domain, role, topic, leader and limits follow the fork of the message's own slot
 //!   (`SIPs sips/network_topics_minhash.md`); the Go node's branches use the wall clock. A message whose
 //!   content does not decode has no slot and is judged under the fork of its receive time until rule 30 or 58

@@ -88,7 +88,8 @@ pub trait DutyView {
         DutyKnowledge::NotFetched
     }
 
-    /// Whether the validator is in the sync committee of this epoch's period.
+    /// Whether the validator is in the sync committee of this epoch's period, or of the next epoch's: a
+    /// period's members already sign in the last slot before it.
     fn in_sync_committee(&self, epoch: Epoch, validator: ValidatorIndex) -> bool;
 
     /// How many exits of the validator the registry recorded for this slot.

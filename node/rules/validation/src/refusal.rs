@@ -92,6 +92,8 @@ refusals! {
         20 "the role is none of 0 to 5"
             boole "the role is none of committee, proposer, validator registration, voluntary exit and aggregator committee (6)"
             gloas "the same, without validator registration (which is ignored), and with payload attester (7) and proposer preferences (8)";
+    MessageIdPadding, "non-zero message ID padding":
+        20 "role committee: the 16 bytes before the committee id are not zero" boole "roles committee and aggregator committee: the same";
     NonExistentCommittee, "committee ID doesn't exist":
         21 "role committee: the registry has no such committee" boole "roles committee and aggregator committee: the same";
     NoValidators, "no validators for this committee ID":
@@ -111,14 +113,13 @@ refusals! {
     DecidedNotEnoughSigners, "not enough signers in decided message": 32 "several signers, but no quorum";
     PrepareOrCommitWithFullData, "prepare or commit with full data": 33 "full data on a prepare, or on a commit of one signer";
     Overweight, "message has more in it than any honest one":
-        34 "a round change that has prepared nothing has full data or justifications, or is too long to go into a proposal (51,852 bytes); or committee: more than 120 bytes of full data. The Go node has no such rule"
-            boole "the same; aggregator committee: more than 80,000 bytes of full data and 560 for each validator and 128 more";
-    MissingValue, "message lacks the value that it is about":
-        34 "a proposal, a decided message or a round change that has prepared something comes without full data. The Go node lets it pass";
+        34 "the full data has more than 120 bytes (committee), 131,644 (aggregator) or 3,608 (sync committee contribution)"
+            boole "committee: the same; aggregator committee: more than 80,000 bytes and 560 for each validator and 128 more, which is our own limit",
+        44 "a round change that has prepared nothing has full data or justifications, or one is too long to go into a proposal (51,852 bytes). The Go node looks only at the full data";
     InvalidHash, "root doesn't match full data hash": 35 "the root is not the SHA-256 of the full data";
     UnknownQbftType, "unknown QBFT message type": 36 "the kind is none of 0 to 3";
     ZeroRound, "zero round": 37 "the round is 0";
-    UnexpectedConsensus, "unexpected consensus message for this role": 38 "the role is validator registration or voluntary exit"
+    UnexpectedConsensus, "unexpected consensus message for this role": 38 "the role is validator registration or voluntary exit; looked at before 31"
         gloas "the role is voluntary exit, payload attester or proposer preferences";
     RoundTooHigh, "round is too high for this role":
         39 "the round is above 12 (committee, aggregator), 6 (sync committee contribution) or 2 (proposer)"
@@ -131,6 +132,10 @@ refusals! {
         43 "a round-change justification is no SSZ of a SignedSSVMessage";
     UnexpectedRoundChangeJustifications, "round change justifications unexpected for this message type":
         44 "round-change justifications on what is neither proposal nor round change";
+    UnexpectedDataRound, "data round unexpected for commit message": 44 "a commit has a data round";
+    JustificationWithFullData, "justification with full data": 44 "a message in a justification has full data";
+    MissingValue, "message lacks the value that it is about":
+        44 "a proposal, a decided message or a round change that has prepared something comes without full data";
     SignerNotLeader, "signer is not leader":
         45 "a proposal by an operator that does not lead the round" boole "the same; the leader moves on every 32 slots";
     RoundAlreadyAdvanced, "signer has already advanced to a later round":
@@ -146,7 +151,7 @@ refusals! {
             boole "role is neither committee nor aggregator committee: the same",
         66 "as 51" boole "as 51" gloas "as 51, and role is not proposer preferences";
     NoDuty, "no duty for this epoch":
-        52 "proposer: it does not propose in the slot; sync committee contribution: it is not in the sync committee"
+        52 "proposer: it does not propose in the slot; sync committee contribution: it is not in the sync committee, nor in a period's last epoch in the next one"
             boole "proposer: it does not propose in the slot",
         67 "as 52; but the randomness of an epoch's first slot passes while the epoch's duties are not known" boole "as 52, the same exception"
             gloas "the same; payload attester: it does not vote on the payload of the slot; proposer preferences: it does not propose in the slot; both pass while the duties are not known";

@@ -61,13 +61,13 @@ impl Refusal {
         )
     }
 
-    /// The Go node's verdict. It has no rules for [`Self::Overweight`] and [`Self::MissingValue`], so it
-    /// relays such messages in good faith.
+    /// The verdict of ssv 3.0.0. It ignores what its earlier releases still relay in good faith.
     const fn go_node_verdict(self) -> Verdict {
         match self {
             Self::DataTooBig
             | Self::UnknownOperator
             | Self::WrongDomain
+            | Self::MessageIdPadding
             | Self::NonExistentCommittee
             | Self::UnknownValidator
             | Self::ValidatorLiquidated
@@ -75,8 +75,10 @@ impl Refusal {
             | Self::ValidatorNotAttesting
             | Self::IncorrectTopic
             | Self::Overweight
-            | Self::MissingValue
             | Self::RoundTooHigh
+            | Self::UnexpectedDataRound
+            | Self::JustificationWithFullData
+            | Self::MissingValue
             | Self::RoundAlreadyAdvanced
             | Self::DecidedWithSameSigners
             | Self::EstimatedRoundTooFar
@@ -148,7 +150,10 @@ mod tests {
             .collect();
         assert_eq!(
             ignored,
-            [2, 13, 19, 21, 23, 24, 25, 26, 28, 34, 34, 39, 46, 49, 50, 51, 52, 53, 54, 55, 65, 68]
+            [
+                2, 13, 19, 20, 21, 23, 24, 25, 26, 28, 34, 39, 44, 44, 44, 46, 49, 50, 51, 52, 53, 54, 55,
+                65, 68
+            ]
         );
     }
 }

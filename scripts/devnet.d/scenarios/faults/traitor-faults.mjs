@@ -89,7 +89,7 @@ const lie = ({ does, conduct, heard, refused, named: leastNamed = NAMED_SHARE })
 
 export const TRAITOR_FAULTS = [
   lie({ does: "sends bad partial signatures", conduct: "bad-signatures" }),
-  lie({ does: "commits to the right value in its own words", conduct: "odd-commits", heard: { step: "commits", share: 0.6 } }),
+  lie({ does: "commits to the right value in its own words", conduct: "odd-commits", refused: "UnexpectedDataRound" }),
   lie({ does: "asks for rounds with justifications that mean nothing", conduct: "junk-justifications", heard: { step: "round_changes", share: 0.1 } }),
   lie({ does: "asks for rounds with megabytes that mean nothing", conduct: "junk-data", refused: "Overweight", named: NAMED_SHARE_BEHIND_MEGABYTES }),
 ];

@@ -1,6 +1,6 @@
 //! Rules 19 to 28: checks a message's domain, role, duty executor, signers and topic.
 
-use types::{CommitteeId, OperatorId, PublicKeyBytes, SubnetId, ValidatorIndex};
+use types::{CommitteeId, MessageId, OperatorId, PublicKeyBytes, SubnetId, ValidatorIndex};
 
 use super::Context;
 use super::envelope::Envelope;
@@ -45,6 +45,7 @@ pub(super) fn resolve<'a>(
         return Err(Refusal::InvalidRole);
     }
     let assignee = if id.role().is_committee_role() {
+        check_padding(id)?;
         resolve_committee(context, id.committee_id())?
     } else {
         resolve_validator(context, inbound, id.validator_key())?
@@ -57,6 +58,14 @@ pub(super) fn resolve<'a>(
         return Err(Refusal::IncorrectTopic);
     }
     Ok(assignee)
+}
+
+/// Rule 20. Each padding would make another message ID for the same duty, with limits of its own.
+fn check_padding(id: MessageId) -> Result<()> {
+    if id != MessageId::committee(id.domain(), id.role(), &id.committee_id()) {
+        return Err(Refusal::MessageIdPadding);
+    }
+    Ok(())
 }
 
 /// Rules 21 and 22. Liquidation and validator states are not checked.

@@ -1,18 +1,20 @@
 //! Rules 30 to 55, for QBFT messages.
 
 use types::message::full_data_root;
-use types::{QbftMessage, QbftMessageType, Round, Thresholds, leader};
+use types::{QbftMessage, QbftMessageType, Round, SignedSsvMessage, Thresholds, leader};
 
 use super::ResolvedMessage;
-use super::weight::is_overweight;
+use super::weight::{is_overweight_round_change, is_value_too_long};
 use crate::refusal::{Refusal, Result};
 use crate::seen::{EarlierMessages, Observation};
 
 /// Rules 31 to 45; the caller checks 30.
 pub(super) fn examine(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<Observation> {
+    let max_round = subject.role_rules()?.max_round.ok_or(Refusal::UnexpectedConsensus)?;
     check_signers_and_data(subject, message)?;
-    check_header(subject, message)?;
-    check_justifications(message)?;
+    check_header(subject, message, max_round)?;
+    let justifications = decode_justifications(message)?;
+    check_shape(subject, message, &justifications)?;
     check_leader(subject, message)?;
     Ok(Observation::of_consensus(subject.message, message))
 }
@@ -52,11 +54,8 @@ fn check_signers_and_data(subject: &ResolvedMessage<'_>, message: &QbftMessage) 
     if is_prepare_or_commit && !full_data.is_empty() {
         return Err(Refusal::PrepareOrCommitWithFullData);
     }
-    if is_overweight(subject, message) {
+    if is_value_too_long(subject) {
         return Err(Refusal::Overweight);
-    }
-    if full_data.is_empty() && needs_full_data(message, signers) {
-        return Err(Refusal::MissingValue);
     }
     if !full_data.is_empty() && full_data_root(full_data) != message.root {
         return Err(Refusal::InvalidHash);
@@ -70,20 +69,19 @@ fn needs_full_data(message: &QbftMessage, signers: usize) -> bool {
     match message.msg_type {
         QbftMessageType::Proposal => true,
         QbftMessageType::Commit => signers > 1,
-        QbftMessageType::RoundChange => message.data_round != Round::NONE,
+        QbftMessageType::RoundChange => message.is_prepared_round_change(),
         QbftMessageType::Prepare | QbftMessageType::Other(_) => false,
     }
 }
 
-/// Rules 36 to 40.
-fn check_header(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<()> {
+/// Rules 36 to 40; the caller has checked 38.
+fn check_header(subject: &ResolvedMessage<'_>, message: &QbftMessage, max_round: Round) -> Result<()> {
     if let QbftMessageType::Other(_) = message.msg_type {
         return Err(Refusal::UnknownQbftType);
     }
     if message.round == Round::NONE {
         return Err(Refusal::ZeroRound);
     }
-    let max_round = subject.role_rules()?.max_round.ok_or(Refusal::UnexpectedConsensus)?;
     if message.round > max_round {
         return Err(Refusal::RoundTooHigh);
     }
@@ -93,8 +91,8 @@ fn check_header(subject: &ResolvedMessage<'_>, message: &QbftMessage) -> Result<
     Ok(())
 }
 
-/// Rules 41 to 44. Justifications are decoded, not verified.
-fn check_justifications(message: &QbftMessage) -> Result<()> {
+/// Rules 41 to 44. Returns the messages of both justifications, which are not verified here.
+fn decode_justifications(message: &QbftMessage) -> Result<Vec<SignedSsvMessage>> {
     let (proposal, round_change) = (QbftMessageType::Proposal, QbftMessageType::RoundChange);
     let prepares = message.prepare_justifications().map_err(|_| Refusal::MalformedPrepareJustifications)?;
     if !prepares.is_empty() && message.msg_type != proposal {
@@ -104,6 +102,28 @@ fn check_justifications(message: &QbftMessage) -> Result<()> {
         message.round_change_justifications().map_err(|_| Refusal::MalformedRoundChangeJustifications)?;
     if !round_changes.is_empty() && message.msg_type != proposal && message.msg_type != round_change {
         return Err(Refusal::UnexpectedRoundChangeJustifications);
+    }
+    Ok(prepares.into_iter().chain(round_changes).collect())
+}
+
+/// The rest of rule 44: what no honest operator sends, but nodes before ssv 2.5.2 relay. It is only ignored,
+/// so it is looked at after the rules of form that reject.
+fn check_shape(
+    subject: &ResolvedMessage<'_>,
+    message: &QbftMessage,
+    justifications: &[SignedSsvMessage],
+) -> Result<()> {
+    if is_overweight_round_change(subject, message) {
+        return Err(Refusal::Overweight);
+    }
+    if message.is_commit_with_data_round() {
+        return Err(Refusal::UnexpectedDataRound);
+    }
+    if justifications.iter().any(|justification| !justification.full_data.is_empty()) {
+        return Err(Refusal::JustificationWithFullData);
+    }
+    if subject.message.full_data.is_empty() && needs_full_data(message, subject.message.operator_ids.len()) {
+        return Err(Refusal::MissingValue);
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! Rules 19 to 28.
 
 use types::{
-    CommitteeId, DomainType, Epoch, MessageId, OperatorId, PublicKeyBytes, QbftMessageType, RunnerRole,
-    SsvFork, SubnetId,
+    CommitteeId, DomainType, Epoch, MessageId, OperatorId, PartialSignatureType, PublicKeyBytes,
+    QbftMessageType, RunnerRole, SsvFork, SubnetId,
 };
 
 use super::world::*;
@@ -44,8 +44,19 @@ fn rules_21_and_22_committee() {
     assert_eq!(of(&world.committee), None);
     assert_eq!(of(&CommitteeId([1; 32])), Some(Refusal::NonExistentCommittee));
     assert_eq!(of(&empty), Some(Refusal::NoValidators));
-    // The 16 bytes before the committee id are not looked at.
-    assert_eq!(world.refusal(&world.prepare().with(|d| d.id.0[8] = 1)), None);
+}
+
+#[test]
+fn rule_20_padding() {
+    let world = World::new();
+    let bundle = world.bundle(RunnerRole::Committee, SLOT, PartialSignatureType::PostConsensus);
+    for draft in [world.prepare(), bundle] {
+        assert_eq!(world.refusal(&draft), None);
+        for at in 8..24 {
+            let padded = draft.clone().with(|d| d.id.0[at] = 1);
+            assert_eq!(world.refusal(&padded), Some(Refusal::MessageIdPadding), "byte {at}");
+        }
+    }
 }
 
 #[test]

@@ -61,7 +61,6 @@ fn rules_33_and_35_full_data() {
     assert_eq!(world.refusal(&decided), None);
     let forged = decided.with(|d| d.full_data = b"another".to_vec());
     assert_eq!(world.refusal(&forged), Some(Refusal::InvalidHash));
-    // The Go node leaves a proposal without its value to consensus.
     let stripped = of(&world, QbftMessageType::Proposal).with(|d| d.full_data.clear());
     assert_eq!(world.refusal(&stripped), Some(Refusal::MissingValue));
 }
@@ -141,6 +140,26 @@ fn rules_41_to_44_justifications() {
             "{kind:?}"
         );
     }
+}
+
+/// Who relays a message that breaks two rules is judged by the first, here as in the Go node.
+#[test]
+fn only_the_size_of_a_value_is_looked_at_before_the_rules_that_reject() {
+    let world = World::new();
+    let with_value = |kind| of(&world, kind).full_data(b"value");
+    let foreign = |draft: Draft| world.refusal(&draft.with(|d| d.identifier = Some(vec![8; 56])));
+    let ignored = [
+        with_value(QbftMessageType::RoundChange),
+        with_value(QbftMessageType::Proposal).with(|d| d.full_data.clear()),
+        of(&world, QbftMessageType::Commit).qbft(|m| m.data_round = Round(1)),
+    ];
+    assert_eq!(ignored.map(foreign), [Some(Refusal::MismatchedIdentifier); 3]);
+    assert_eq!(
+        foreign(of(&world, QbftMessageType::Proposal).full_data(&[7; 121])),
+        Some(Refusal::Overweight)
+    );
+    let exit = world.consensus(RunnerRole::VoluntaryExit, SLOT, QbftMessageType::Proposal);
+    assert_eq!(world.refusal(&exit.with(|d| d.full_data.clear())), Some(Refusal::UnexpectedConsensus));
 }
 
 #[test]

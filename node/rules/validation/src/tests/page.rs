@@ -30,7 +30,7 @@ This page is written from the code (`src/refusal.rs`); do not edit it. After a c
 const FOOT: &str = "
 Numbers that are missing are rules of the Go node that nothing off the wire can break here: 4 and 14 (an absent message), 12 (a
 registry that fails to answer: ours is in memory), 16 and 29 (data above the limit of consensus, which is above the limit
-of the encoding). Rule 34 stands for two of our own; there it is a hash that fails.
+of the encoding). Rules that the Go node has gained since ssv 2.5.2 share the numbers 20, 34 and 44.
 ";
 
 /// Every rule with its refusal, in order.

@@ -21,6 +21,12 @@ fn proposal(world: &mut World, slot: Slot) -> Draft {
     of(world, slot, Kind::Proposal).full_data(b"value")
 }
 
+/// A proposal of so many bytes, for a validator that is in the sync committee.
+fn proposal_of(world: &mut World, slot: Slot, role: RunnerRole, bytes: usize) -> Draft {
+    world.duties.sync_committee.insert(INDEX);
+    world.consensus(role, slot, Kind::Proposal).signed_by(&[2]).full_data(&vec![7; bytes])
+}
+
 fn round_change(world: &mut World, slot: Slot) -> Draft {
     of(world, slot, Kind::RoundChange)
 }
@@ -116,15 +122,20 @@ pub(super) const CASES: &[Case] = &[
         |w, s| proposal(w, s).full_data(&[7; 120]),
         |w, s| proposal(w, s).full_data(&[7; 121]),
     ),
-    ignored(34, Refusal::Overweight, BOTH, prepared, |w, s| round_change(w, s).full_data(b"value")),
     ignored(
         34,
         Refusal::Overweight,
-        BOTH,
-        |w, s| round_changes(prepared(w, s), &justification(w, s)),
-        |w, s| round_changes(round_change(w, s), &justification(w, s)),
+        ALAN_ONLY,
+        |w, s| proposal_of(w, s, RunnerRole::Aggregator, 131_644),
+        |w, s| proposal_of(w, s, RunnerRole::Aggregator, 131_645),
     ),
-    ignored(34, Refusal::Overweight, BOTH, |w, s| heavy(w, s, 20_000), |w, s| heavy(w, s, 30_000)),
+    ignored(
+        34,
+        Refusal::Overweight,
+        ALAN_ONLY,
+        |w, s| proposal_of(w, s, RunnerRole::SyncCommitteeContribution, 3_608),
+        |w, s| proposal_of(w, s, RunnerRole::SyncCommitteeContribution, 3_609),
+    ),
     ignored(
         34,
         Refusal::Overweight,
@@ -140,7 +151,6 @@ pub(super) const CASES: &[Case] = &[
                 .full_data(&[7; 200_000])
         },
     ),
-    ignored(34, Refusal::MissingValue, BOTH, prepared, |w, s| prepared(w, s).with(|d| d.full_data.clear())),
     rejected(35, Refusal::InvalidHash, BOTH, proposal, |w, s| {
         proposal(w, s).with(|d| d.full_data = b"other".to_vec())
     }),
@@ -197,6 +207,32 @@ pub(super) const CASES: &[Case] = &[
         |w, s| round_changes(prepared(w, s), &justification(w, s)),
         |w, s| round_changes(prepare(w, s), &justification(w, s)),
     ),
+    ignored(44, Refusal::Overweight, BOTH, prepared, |w, s| round_change(w, s).full_data(b"value")),
+    ignored(
+        44,
+        Refusal::Overweight,
+        BOTH,
+        |w, s| round_changes(prepared(w, s), &justification(w, s)),
+        |w, s| round_changes(round_change(w, s), &justification(w, s)),
+    ),
+    ignored(44, Refusal::Overweight, BOTH, |w, s| heavy(w, s, 20_000), |w, s| heavy(w, s, 30_000)),
+    ignored(
+        44,
+        Refusal::UnexpectedDataRound,
+        BOTH,
+        |w, s| prepare(w, s).qbft(|m| m.data_round = Round(1)),
+        |w, s| of(w, s, Kind::Commit).qbft(|m| m.data_round = Round(1)),
+    ),
+    ignored(44, Refusal::UnexpectedDataRound, BOTH, decided, |w, s| {
+        decided(w, s).qbft(|m| m.data_round = Round(1))
+    }),
+    ignored(44, Refusal::JustificationWithFullData, BOTH, proposal, |w, s| {
+        prepares(proposal(w, s), &prepared(w, s).message().as_ssz_bytes())
+    }),
+    ignored(44, Refusal::JustificationWithFullData, BOTH, proposal, |w, s| {
+        round_changes(proposal(w, s), &prepared(w, s).message().as_ssz_bytes())
+    }),
+    ignored(44, Refusal::MissingValue, BOTH, prepared, |w, s| prepared(w, s).with(|d| d.full_data.clear())),
     rejected(45, Refusal::SignerNotLeader, BOTH, proposal, |w, s| proposal(w, s).signed_by(&[1])),
     ignored(
         46,

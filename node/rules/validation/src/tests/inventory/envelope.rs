@@ -88,6 +88,10 @@ pub(super) const CASES: &[Case] = &[
         in_role(w, s, RunnerRole::AggregatorCommittee)
     }),
     rejected(20, Refusal::InvalidRole, BOOLE_ONLY, prepare, |w, s| in_role(w, s, RunnerRole::Aggregator)),
+    ignored(20, Refusal::MessageIdPadding, BOTH, prepare, |w, s| prepare(w, s).with(|d| d.id.0[23] = 1)),
+    ignored(20, Refusal::MessageIdPadding, BOOLE_ONLY, prepare, |w, s| {
+        in_role(w, s, RunnerRole::AggregatorCommittee).with(|d| d.id.0[8] = 1)
+    }),
     ignored(21, Refusal::NonExistentCommittee, BOTH, prepare, |w, s| {
         let id =
             MessageId::committee(w.rules.network.domain_at(s), RunnerRole::Committee, &CommitteeId([1; 32]));

@@ -1,4 +1,4 @@
-//! Messages of consensus that gossip validation lets pass, and that are meant to keep the committee from deciding or to fill its memory.
+//! Messages of consensus that are meant to keep the committee from deciding or to fill its memory.
 
 use types::message::full_data_root;
 use types::{
@@ -18,7 +18,7 @@ const JUNK_DATA_BYTES: usize = 3 << 19;
 pub enum Conduct {
     /// Nothing.
     BadSignatures,
-    /// Its commits are to the right value, and differ from everybody else's in a field that no rule looks at.
+    /// Its commits are to the right value, and differ from everybody else's in their data round.
     OddCommits,
     /// Its round changes say that it has prepared a value, and carry justifications that mean nothing.
     JunkJustifications,
@@ -123,7 +123,6 @@ mod tests {
 
     fn inner(message: &SignedSsvMessage) -> QbftMessage {
         let inner = QbftMessage::from_ssz_bytes(&message.ssv_message.data).unwrap();
-        inner.validate().unwrap();
         message.validate().unwrap();
         inner
     }
@@ -137,6 +136,7 @@ mod tests {
         let answer = |committees: &[Vec<_>]| Conduct::OddCommits.answer(&signer(2), committees, &heard);
         let commit = inner(&answer(std::slice::from_ref(&committee)).unwrap());
         assert_eq!((commit.msg_type, commit.root), (QbftMessageType::Commit, proposal.root));
+        assert!(commit.is_commit_with_data_round());
         assert!(answer(&[[1, 2, 3, 5].map(OperatorId).to_vec()]).is_none());
         assert!(Conduct::JunkData.answer(&signer(2), &[committee], &heard).is_none());
     }
@@ -147,6 +147,7 @@ mod tests {
         let change = |conduct: Conduct| conduct.round_change(&signer(2), &committee, AT);
         let junk = change(Conduct::JunkJustifications).unwrap();
         assert!(inner(&junk).data_round == Round(1));
+        inner(&junk).validate().unwrap();
         assert!((48_000..=QbftMessage::MAX_ROUND_CHANGE_LEN).contains(&junk.ssv_message.data.len()));
         let junk = change(Conduct::JunkData).unwrap();
         assert_eq!(full_data_root(&junk.full_data), inner(&junk).root);
