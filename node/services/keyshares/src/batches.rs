@@ -3,35 +3,37 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use types::rules::ShareLayout;
 
-use super::{Item, Keyshares, ShareBlob};
+use super::verify::shares_len;
+use super::{Item, Keyshares};
 
 /// Maximum validators per transaction, by committee size: the public tools' limits, which keep its size
 /// acceptable to clients.
-const fn max_validators(operators: usize) -> usize {
-    match operators {
-        0..=4 => 80,
-        5..=7 => 40,
-        8..=10 => 30,
+const fn max_validators(operators: usize, layout: ShareLayout) -> usize {
+    match (operators, layout) {
+        (0..=4, ShareLayout::Plain) => 80,
+        (0..=4, ShareLayout::Proven(_)) => 65,
+        (5..=7, _) => 40,
+        (8..=10, ShareLayout::Plain) => 30,
+        (8..=10, ShareLayout::Proven(_)) => 28,
         _ => 20,
     }
 }
 
 /// Maximum validators that also fit into `gas`. At Amsterdam's prices each takes at most 40 gas per byte of
 /// its shares (calldata, memory, log), plus 135,000, mostly for its new storage slot.
-fn max_validators_within(operators: usize, gas: u64) -> usize {
-    let each = ShareBlob::len_for(operators).saturating_mul(40).saturating_add(135_000);
-    (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, max_validators(operators))
+fn max_validators_within(operators: usize, layout: ShareLayout, gas: u64) -> usize {
+    let each = shares_len(operators, layout).saturating_mul(40).saturating_add(135_000);
+    (usize::try_from(gas).unwrap_or(usize::MAX) / each).clamp(1, max_validators(operators, layout))
 }
 
 /// Splits `items` into runs of one committee that each fit into one transaction and into `gas`. Keeps the
 /// nonce order.
 pub fn batches(items: &[Item], gas: u64) -> Vec<&[Item]> {
     let same_committee = |a: &Item, b: &Item| a.payload.operator_ids == b.payload.operator_ids;
-    items
-        .chunk_by(same_committee)
-        .flat_map(|run| run.chunks(max_validators_within(run[0].payload.operator_ids.len(), gas)))
-        .collect()
+    let size = |first: &Item| max_validators_within(first.payload.operator_ids.len(), first.data.layout, gas);
+    items.chunk_by(same_committee).flat_map(|run| run.chunks(size(&run[0]))).collect()
 }
 
 /// A part of a keyshares file that fits into one transaction, in a file of its own.
@@ -47,8 +49,8 @@ pub struct BatchFile {
 
 /// Returns the number of transactions for one committee's batches.
 #[must_use]
-pub const fn count(validators: usize, operators: usize) -> usize {
-    validators.div_ceil(max_validators(operators))
+pub const fn count(validators: usize, operators: usize, layout: ShareLayout) -> usize {
+    validators.div_ceil(max_validators(operators, layout))
 }
 
 /// Returns the file names for `count` batches, in order; none for a single batch. `keyshares.json` gives
@@ -88,14 +90,21 @@ pub fn write(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tests::PROVEN;
 
     /// With geth 1.17.11 under Amsterdam, 80 validators of four operators took 12.62 million gas.
     #[test]
     fn batches_fit_at_the_prices_of_amsterdam_and_stay_whole_on_public_networks() {
-        assert!(max_validators_within(4, 12_620_000) < 80);
-        assert_eq!(
-            [4, 7, 10, 13].map(|operators| max_validators_within(operators, 15_000_000)),
-            [80, 40, 30, 20]
-        );
+        assert!(max_validators_within(4, ShareLayout::Plain, 12_620_000) < 80);
+        let sizes =
+            |layout| [4, 7, 10, 13].map(|operators| max_validators_within(operators, layout, 15_000_000));
+        assert_eq!(sizes(ShareLayout::Plain), [80, 40, 30, 20]);
+        assert_eq!(sizes(PROVEN), [65, 40, 28, 20]);
+    }
+
+    #[test]
+    fn proofs_take_gas() {
+        let within = |layout| max_validators_within(4, layout, 5_000_000);
+        assert_eq!([ShareLayout::Plain, PROVEN].map(within), [26, 24]);
     }
 }

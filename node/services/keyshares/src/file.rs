@@ -10,15 +10,16 @@ use common::text::{self, NotText};
 use common::time;
 use serde::de::Error as _;
 use serde::{Deserialize, Serialize, Serializer};
+use types::rules::{Deployment, ShareLayout};
 use types::{OperatorId, PublicKeyBytes};
 
-/// The format version that is written by default.
-pub const VERSION: &str = "v1.2.0";
-/// Supported version prefixes; their layout is the same.
-const SUPPORTED_VERSIONS: [&str; 2] = ["v1.1.", "v1.2."];
-/// The largest file that is read: some 30,000 validators of 13 operators.
+/// The version that is written for shares without proofs.
+pub const PLAIN_VERSION: &str = "v1.2.0";
+/// The version that is written for shares with proofs.
+pub const PROVEN_VERSION: &str = "v2.0.0";
+/// The largest file that is read: some 25,000 validators of 13 operators.
 const MAX_FILE_BYTES: u64 = 512 * 1024 * 1024;
-/// The longest value. The shares of 13 operators take 8 KiB.
+/// The longest value. The shares of 13 operators take 11 KiB.
 const MAX_VALUE_BYTES: usize = 1024 * 1024;
 /// So much of the text is kept, to explain an error.
 const KEPT_BYTES: u64 = 4 * 1024 * 1024;
@@ -33,13 +34,7 @@ pub struct Keyshares {
     pub shares: Vec<Item>,
 }
 
-/// What all versions have.
-#[derive(Deserialize)]
-struct Head {
-    version: String,
-}
-
-/// Both layouts: early v1.1 tools wrote a single [`Item`] instead of a list.
+/// Both forms: early v1.1 tools wrote a single [`Item`] instead of a list.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Written {
@@ -103,17 +98,71 @@ pub struct Item {
 
 /// Metadata of one validator's entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(try_from = "WrittenData", into = "WrittenData")]
 pub struct Data {
     /// The nonce that the registration is signed for.
     pub owner_nonce: u64,
     /// The account that must register it.
-    #[serde(serialize_with = "checksummed")]
     pub owner_address: Address,
     /// The validator's key.
     pub public_key: PublicKeyBytes,
     /// The committee, ascending by id.
     pub operators: Vec<OperatorEntry>,
+    /// Whether the shares have proofs, and for which chain and contract.
+    pub layout: ShareLayout,
+}
+
+/// [`Data`] with the file's members, in the order of the existing tools.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct WrittenData {
+    owner_nonce: u64,
+    owner_address: Checksummed,
+    public_key: PublicKeyBytes,
+    operators: Vec<OperatorEntry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chain_id: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contract_address: Option<Checksummed>,
+}
+
+/// An address that is written in EIP-55 form, which ssv-dkg 4 requires.
+#[derive(Serialize, Deserialize)]
+#[serde(transparent)]
+struct Checksummed(#[serde(serialize_with = "checksummed")] Address);
+
+impl TryFrom<WrittenData> for Data {
+    type Error = serde_json::Error;
+
+    fn try_from(written: WrittenData) -> Result<Self, Self::Error> {
+        let layout = match (written.chain_id, written.contract_address) {
+            (None, None) => ShareLayout::Plain,
+            (Some(chain_id), Some(Checksummed(contract))) => {
+                ShareLayout::Proven(Deployment { chain_id, contract })
+            }
+            (None, Some(_)) => return Err(Self::Error::missing_field("chainId")),
+            (Some(_), None) => return Err(Self::Error::missing_field("contractAddress")),
+        };
+        let WrittenData { owner_nonce, owner_address, public_key, operators, .. } = written;
+        Ok(Self { owner_nonce, owner_address: owner_address.0, public_key, operators, layout })
+    }
+}
+
+impl From<Data> for WrittenData {
+    fn from(Data { owner_nonce, owner_address, public_key, operators, layout }: Data) -> Self {
+        let deployment = match layout {
+            ShareLayout::Plain => None,
+            ShareLayout::Proven(deployment) => Some(deployment),
+        };
+        Self {
+            owner_nonce,
+            owner_address: Checksummed(owner_address),
+            public_key,
+            operators,
+            chain_id: deployment.map(|one| one.chain_id),
+            contract_address: deployment.map(|one| Checksummed(one.contract)),
+        }
+    }
 }
 
 /// One operator of the committee.
@@ -134,7 +183,7 @@ pub struct Payload {
     pub public_key: PublicKeyBytes,
     /// The committee, ascending.
     pub operator_ids: Vec<OperatorId>,
-    /// Owner-nonce signature, share public keys, encrypted shares.
+    /// Owner-nonce signature, share public keys, encrypted shares, and proofs if the layout has them.
     pub shares_data: Bytes,
 }
 
@@ -156,28 +205,69 @@ pub enum FileError {
         path: PathBuf,
     },
     /// Invalid format.
-    #[error("{} is not a valid v1.1 or v1.2 keyshares file: {why}", path.display())]
+    #[error("{} is not a valid keyshares file: {why}", path.display())]
     Json {
         /// Which file.
         path: PathBuf,
         /// The parse error, and what to do.
         why: String,
     },
-    /// An unsupported version.
-    #[error("{} has unsupported version {version}: expected v1.1 or v1.2; split the keys again", path.display())]
+    /// The version is unsupported, or is not that of the entries.
+    #[error("{} {why}", path.display())]
     Version {
         /// Which file.
         path: PathBuf,
-        /// Its version.
-        version: String,
+        /// What is wrong with it.
+        why: VersionError,
     },
 }
 
+/// Why a file's version is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum VersionError {
+    /// Later than all that this program knows.
+    #[error("has version {0}, which is newer than this program: upgrade Capstan")]
+    Newer(String),
+    /// Too old, or no version at all.
+    #[error("has unsupported version {0}: expected v1.1, v1.2 or v2.0; split the keys again")]
+    Unsupported(String),
+    /// The version has proofs, and an entry does not say for which contract.
+    #[error("has version {0}, but an entry lacks chainId and contractAddress: split the keys again")]
+    WithoutContract(String),
+    /// The version has no proofs, and an entry names a contract.
+    #[error(
+        "has version {0}, but an entry has the chainId and contractAddress of v2.0.0: split the keys again"
+    )]
+    WithContract(String),
+}
+
 impl Keyshares {
-    /// Creates a file's content, timestamped `unix_millis`.
+    /// Creates a file's content, timestamped `unix_millis`, in the version that the shares' layout has.
     #[must_use]
     pub fn new(shares: Vec<Item>, unix_millis: u64) -> Self {
-        Self { version: VERSION.to_owned(), created_at: time::iso8601(unix_millis), shares }
+        let layout = shares.first().map_or(ShareLayout::Plain, |item| item.data.layout);
+        Self { version: version_of(layout).to_owned(), created_at: time::iso8601(unix_millis), shares }
+    }
+
+    /// The format version.
+    #[must_use]
+    pub fn version(&self) -> &str {
+        &self.version
+    }
+
+    /// Checks that the version is supported, and that every entry has its members.
+    ///
+    /// # Errors
+    /// [`VersionError`]
+    pub fn check_version(&self) -> Result<(), VersionError> {
+        let is_proven = has_proofs(&self.version)?;
+        if self.shares.iter().all(|item| (item.data.layout != ShareLayout::Plain) == is_proven) {
+            Ok(())
+        } else if is_proven {
+            Err(VersionError::WithoutContract(shortened(&self.version)))
+        } else {
+            Err(VersionError::WithContract(shortened(&self.version)))
+        }
     }
 
     /// Sets the format version to write.
@@ -200,12 +290,13 @@ impl Keyshares {
             }
         };
         let invalid = |why| FileError::Json { path: path.to_owned(), why };
+        let other_version = |why| FileError::Version { path: path.to_owned(), why };
         let mut rest = text::stream(path, MAX_FILE_BYTES + 1).map_err(io)?;
         let mut start = Vec::new();
         rest.by_ref().take(KEPT_BYTES).read_to_end(&mut start).map_err(io)?;
         let text = BufReader::new(Limited { text: start.as_slice().chain(rest), length: 0, run: 0 });
         let error = match serde_json::from_reader(text).and_then(Written::into_keyshares) {
-            Ok(file) => return check_version(path, &file.version).map(|()| file),
+            Ok(file) => return file.check_version().map(|()| file).map_err(other_version),
             Err(error) => error,
         };
         match error.io_error_kind() {
@@ -214,9 +305,9 @@ impl Keyshares {
             None => {}
         }
         let start = String::from_utf8_lossy(&start);
-        // Version first: another layout would be reported as a missing field.
-        if let Ok(Head { version }) = serde_json::from_str(&start) {
-            check_version(path, &version)?;
+        // Version first: another format would be reported as a missing field.
+        if let Some(version) = version_in(&start) {
+            has_proofs(&version).map_err(other_version)?;
         }
         Err(invalid(explain(&start, &error)))
     }
@@ -235,11 +326,43 @@ impl Keyshares {
     }
 }
 
-fn check_version(path: &Path, version: &str) -> Result<(), FileError> {
-    if SUPPORTED_VERSIONS.iter().any(|known| version.starts_with(known)) {
-        return Ok(());
+/// The version that is written for a layout.
+#[must_use]
+pub const fn version_of(layout: ShareLayout) -> &'static str {
+    match layout {
+        ShareLayout::Plain => PLAIN_VERSION,
+        ShareLayout::Proven(_) => PROVEN_VERSION,
     }
-    Err(FileError::Version { path: path.to_owned(), version: version.chars().take(100).collect() })
+}
+
+/// Whether the shares in files of this version have proofs.
+///
+/// # Errors
+/// The version is not supported.
+pub fn has_proofs(version: &str) -> Result<bool, VersionError> {
+    match major_and_minor(version) {
+        Some((1, 1 | 2)) => Ok(false),
+        Some((2, 0)) => Ok(true),
+        Some(numbers) if numbers > (1, 2) => Err(VersionError::Newer(shortened(version))),
+        _ => Err(VersionError::Unsupported(shortened(version))),
+    }
+}
+
+fn major_and_minor(version: &str) -> Option<(u64, u64)> {
+    let (major, rest) = version.strip_prefix('v')?.split_once('.')?;
+    let (minor, _patch) = rest.split_once('.')?;
+    major.parse().ok().zip(minor.parse().ok())
+}
+
+fn shortened(version: &str) -> String {
+    version.chars().take(100).collect()
+}
+
+/// Finds the version in the start of a file, which need not be whole JSON.
+fn version_in(start: &str) -> Option<String> {
+    let (_, rest) = start.trim_start().strip_prefix('{')?.split_once(r#""version""#)?;
+    let value = rest.trim_start().strip_prefix(':')?;
+    serde_json::Deserializer::from_str(value).into_iter().next()?.ok()
 }
 
 /// Explains a parse error, and what to do about it.

@@ -1,5 +1,5 @@
-//! Key shares on their way from the staker to the registry: `keyshares.json`, format v1.2.0, as the existing
-//! tools read and write it.
+//! Key shares on their way from the staker to the registry: `keyshares.json`, as the existing tools read
+//! and write it: v1.2.0 before the fork Glamsterdam, and v2.0.0 with proofs from it on.
 //!
 //! * [`file`] is the format;
 //! * [`verify`] checks one validator's entry offline;

@@ -5,8 +5,10 @@ use crypto::bls::SecretKey;
 use crypto::owner_nonce;
 use crypto::rsa::{OperatorPublicKey, RsaError, encrypt_share};
 use crypto::shamir::{self, ShamirError};
+use crypto::share_proof::ProofSubject;
 use rand::CryptoRng;
 use types::committee::Thresholds;
+use types::rules::ShareLayout;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::ShareBlob;
@@ -58,6 +60,8 @@ pub struct Committee<'a> {
     pub owner: Address,
     /// The operators, ascending by id.
     pub operators: &'a [RegisteredOperator],
+    /// The layout that the registration's block will require.
+    pub layout: ShareLayout,
 }
 
 impl Committee<'_> {
@@ -80,11 +84,15 @@ impl Committee<'_> {
             })
             .collect::<Result<_, _>>()?;
         let signature = owner_nonce::sign(key, &self.owner, nonce);
-        let item = self.item(
-            key.public_key().to_bytes(),
-            nonce,
-            ShareBlob::join(&signature, &share_keys, &encrypted).into(),
-        );
+        let validator = key.public_key().to_bytes();
+        let mut shares_data = ShareBlob::join(&signature, &share_keys, &encrypted);
+        if let ShareLayout::Proven(deployment) = self.layout {
+            let subject = ProofSubject { deployment, owner: self.owner, nonce, validator };
+            for (share, ciphertext) in shares.iter().zip(&encrypted) {
+                shares_data.extend(subject.prove(share.operator, &share.secret, ciphertext).0);
+            }
+        }
+        let item = self.item(validator, nonce, shares_data.into());
         item.verify()?;
         Ok(item)
     }
@@ -101,6 +109,7 @@ impl Committee<'_> {
             owner_address: self.owner,
             public_key,
             operators: self.operators.iter().map(entry).collect(),
+            layout: self.layout,
         };
         let operator_ids = self.operators.iter().map(|operator| operator.id).collect();
         Item { data, payload: Payload { public_key, operator_ids, shares_data } }

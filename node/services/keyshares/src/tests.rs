@@ -7,14 +7,19 @@ use alloy_primitives::{Address, address};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::{self, Share};
+use types::rules::{Deployment, ShareLayout};
 use types::{OperatorId, PublicKeyBytes};
 
-use super::file::FileError;
+use super::acceptance::Malformed;
+use super::file::{FileError, PLAIN_VERSION};
 use super::split::{Committee, RegisteredOperator};
 use super::verify::VerifyError;
 use super::*;
 
 const OWNER: Address = address!("0x81592c3DE184A3E2c0DCB5a261BC107Bfa91f494");
+const HOODI: Deployment =
+    Deployment { chain_id: 560_048, contract: address!("0x80b1D93D1b27d0C2f6Bf11F8A29337537De575d2") };
+pub(crate) const PROVEN: ShareLayout = ShareLayout::Proven(HOODI);
 
 /// Four operators, made once: keys are slow to make.
 static OPERATORS: LazyLock<Vec<OperatorPrivateKey>> =
@@ -36,8 +41,12 @@ fn secret(byte: u8) -> SecretKey {
 }
 
 fn split() -> Item {
+    split_in(ShareLayout::Plain)
+}
+
+fn split_in(layout: ShareLayout) -> Item {
     let operators = committee();
-    Committee { owner: OWNER, operators: &operators }.split(&secret(7), 5, &mut rand::rng()).unwrap()
+    Committee { owner: OWNER, operators: &operators, layout }.split(&secret(7), 5, &mut rand::rng()).unwrap()
 }
 
 #[test]
@@ -73,7 +82,9 @@ fn every_part_of_an_entry_is_checked() {
     let broken = |change: &dyn Fn(&mut Item)| {
         let mut item = good.clone();
         change(&mut item);
-        item.verify().unwrap_err()
+        let error = item.verify().unwrap_err();
+        assert_eq!(verify::verify_all(&[good.clone(), item]), [Ok(()), Err(error.clone())]);
+        error
     };
     let flip = |at: usize| {
         broken(&|item| {
@@ -119,6 +130,65 @@ fn every_part_of_an_entry_is_checked() {
         }),
         VerifyError::Size(3)
     );
+}
+
+#[test]
+fn proofs_hold_for_one_contract_and_the_very_ciphertexts() {
+    let good = split_in(PROVEN);
+    assert_eq!(good.payload.shares_data.len(), 1696);
+    let stating = |layout| {
+        let mut item = good.clone();
+        item.data.layout = layout;
+        item.verify().unwrap_err()
+    };
+    let bad_proof = VerifyError::Skipped(Malformed::Proof);
+    assert_eq!(stating(ShareLayout::Proven(Deployment { chain_id: 1, ..HOODI })), bad_proof);
+    assert_eq!(stating(ShareLayout::Proven(Deployment { contract: OWNER, ..HOODI })), bad_proof);
+    assert_eq!(stating(ShareLayout::Plain), VerifyError::Length { expected: 1312, found: 1696 });
+    let with_shares = |shares: &[u8]| {
+        let mut item = good.clone();
+        item.payload.shares_data = shares.to_vec().into();
+        item.verify().unwrap_err()
+    };
+    let mut shares = good.payload.shares_data.to_vec();
+    assert_eq!(with_shares(&shares[..1312]), VerifyError::Length { expected: 1696, found: 1312 });
+    shares[1311] ^= 1;
+    assert_eq!(with_shares(&shares), bad_proof);
+}
+
+fn read_text(text: &str) -> Result<Keyshares, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    Keyshares::read(file.path()).map_err(|error| error.to_string())
+}
+
+#[test]
+fn version_and_members_must_agree() {
+    let file = Keyshares::new(vec![split_in(PROVEN)], 0);
+    let proven = serde_json::to_string(&file).unwrap();
+    let members = r#"],"chainId":560048,"contractAddress":"0x80b1D93D1b27d0C2f6Bf11F8A29337537De575d2"}"#;
+    assert!(proven.starts_with(r#"{"version":"v2.0.0""#) && proven.contains(members), "{proven}");
+    assert_eq!(read_text(&proven), Ok(file));
+    for (old, new, words) in [
+        ("v2.0.0", "v1.2.0", "has the chainId and contractAddress of v2.0.0"),
+        (members, "]}", "lacks chainId and contractAddress"),
+        (r#""chainId":560048,"#, "", "chainId"),
+        (members, r#"],"chainId":560048}"#, "contractAddress"),
+        (":560048", r#":"560048""#, "not a valid keyshares file"),
+    ] {
+        let error = read_text(&proven.replace(old, new)).unwrap_err();
+        assert!(error.contains(words), "{error}");
+    }
+}
+
+#[test]
+fn a_newer_file_asks_for_an_upgrade_whatever_it_holds() {
+    let known = serde_json::to_string(&Keyshares::new(vec![split_in(PROVEN)], 0)).unwrap();
+    let long = format!(r#"{{"version": "v10.0.0", "entries": [{}""]}}"#, r#""a","#.repeat(2 << 20));
+    for text in [known.replace("v2.0.0", "v2.1.0"), r#"{"version":"v3.0.0","shares":7}"#.to_owned(), long] {
+        let error = read_text(&text).unwrap_err();
+        assert!(error.contains("upgrade Capstan"), "{error}");
+    }
 }
 
 #[test]
@@ -189,14 +259,14 @@ fn bare_payloads_of_the_sdk_are_told_from_deposit_data() {
 #[test]
 fn what_takes_several_transactions_is_in_numbered_files_too() {
     let operators = committee();
-    let committee = Committee { owner: OWNER, operators: &operators };
+    let committee = Committee { owner: OWNER, operators: &operators, layout: ShareLayout::Plain };
     let item =
         |number: u8| committee.split(&secret(number), u64::from(number) + 6, &mut rand::rng()).unwrap();
     let items: Vec<_> = (1..=81).map(item).collect();
     let dir = tempfile::tempdir().unwrap();
     let whole = dir.path().join("keyshares.json");
-    let parts = batches::numbered(&whole, batches::count(items.len(), 4));
-    let written = batches::write(items.clone(), super::file::VERSION, 0, &whole, &parts).unwrap();
+    let parts = batches::numbered(&whole, batches::count(items.len(), 4, ShareLayout::Plain));
+    let written = batches::write(items.clone(), PLAIN_VERSION, 0, &whole, &parts).unwrap();
     let named = |batch: &batches::BatchFile| {
         let name = batch.file.file_name().unwrap().to_string_lossy().into_owned();
         (name, batch.validators, batch.first_nonce)
@@ -211,7 +281,10 @@ fn what_takes_several_transactions_is_in_numbered_files_too() {
 #[test]
 fn numbered_files_sort_in_the_order_of_their_nonces() {
     let names = |validators, operators| {
-        let files = batches::numbered(Path::new("out/shares"), batches::count(validators, operators));
+        let files = batches::numbered(
+            Path::new("out/shares"),
+            batches::count(validators, operators, ShareLayout::Plain),
+        );
         files.into_iter().map(|file| file.display().to_string()).collect::<Vec<_>>()
     };
     assert_eq!(names(80, 4), Vec::<String>::new());

@@ -2,15 +2,13 @@
 //! nonce, it must give the operators usable shares.
 
 use crypto::bls::PublicKey;
-use crypto::owner_nonce;
 use crypto::rsa::OperatorPublicKey;
-use crypto::shamir::{ShamirError, shares_match_validator};
-use types::committee::Thresholds;
-use types::{COMMITTEE_SIZES, OperatorId, PublicKeyBytes};
+use types::rules::ShareLayout;
+use types::{COMMITTEE_SIZES, OperatorId};
 
-use super::ShareBlob;
-use super::acceptance::{self, Malformed};
+use super::acceptance::Malformed;
 use super::file::{Data, Item};
+use super::{Registration, ShareBlob};
 
 /// What is wrong with an entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,44 +56,91 @@ pub enum VerifyError {
     /// The share public keys do not interpolate to the validator's key, or not all of them.
     #[error("share public keys do not match the validator public key")]
     OtherKey,
+    /// Another rule by which nodes skip a registration, such as a bad proof.
+    #[error(transparent)]
+    Skipped(Malformed),
 }
 
 impl Item {
-    /// Checks the entry.
+    /// Checks the entry, in the layout that it states.
     ///
     /// # Errors
     /// The first thing that is wrong.
     pub fn verify(&self) -> Result<(), VerifyError> {
+        self.check_members()?;
+        self.registration(&self.operator_numbers()).verify().map_err(|why| self.explain(why))
+    }
+
+    /// Checks what only the file has.
+    fn check_members(&self) -> Result<(), VerifyError> {
         let Self { data, payload } = self;
         if data.public_key != payload.public_key {
             return Err(VerifyError::OtherValidator);
         }
-        let validator = PublicKey::from_bytes(&data.public_key).map_err(|_| VerifyError::NotAKey)?;
+        PublicKey::from_bytes(&data.public_key).map_err(|_| VerifyError::NotAKey)?;
         let ids: Vec<_> = data.operators.iter().map(|operator| operator.id).collect();
         check_operators(data, &ids)?;
-        if ids != payload.operator_ids {
-            return Err(VerifyError::OtherOperators);
+        if ids == payload.operator_ids { Ok(()) } else { Err(VerifyError::OtherOperators) }
+    }
+
+    fn operator_numbers(&self) -> Vec<u64> {
+        self.payload.operator_ids.iter().map(|id| id.get()).collect()
+    }
+
+    fn registration<'a>(&'a self, operator_ids: &'a [u64]) -> Registration<'a> {
+        Registration {
+            owner: self.data.owner_address,
+            nonce: self.data.owner_nonce,
+            operator_ids,
+            public_key: &self.payload.public_key.0,
+            shares: &self.payload.shares_data,
+            layout: self.data.layout,
         }
-        let (owner, nonce) = (&data.owner_address, data.owner_nonce);
-        let numbers: Vec<_> = ids.iter().map(|id| id.get()).collect();
-        let is_signed = |key: &_, signature: &_| owner_nonce::verify(key, signature, owner, nonce);
-        match acceptance::registration(
-            &numbers,
-            &data.public_key.0,
-            &payload.shares_data,
-            |_| true,
-            is_signed,
-        ) {
-            Ok((_, shares)) => check_shares(&validator, &ids, &shares.keys().collect::<Vec<_>>()),
-            Err(Malformed::Signature) => {
-                Err(VerifyError::Signature { owner: owner.to_checksum(None), nonce })
+    }
+
+    /// Puts a rule that the entry breaks into the file's terms.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the file has nothing to add to the others")]
+    fn explain(&self, why: Malformed) -> VerifyError {
+        let Self { data, payload } = self;
+        match why {
+            Malformed::SharesLength | Malformed::ProofsMissing | Malformed::ProofsTooEarly => {
+                let expected = shares_len(payload.operator_ids.len(), data.layout);
+                VerifyError::Length { expected, found: payload.shares_data.len() }
             }
-            Err(Malformed::SharesLength) => Err(VerifyError::Length {
-                expected: ShareBlob::len_for(ids.len()),
-                found: payload.shares_data.len(),
-            }),
-            Err(_) => Err(VerifyError::Size(ids.len())),
+            Malformed::Signature => VerifyError::Signature {
+                owner: data.owner_address.to_checksum(None),
+                nonce: data.owner_nonce,
+            },
+            Malformed::ShareKeys => self.bad_share_key().unwrap_or(VerifyError::OtherKey),
+            Malformed::Encoding => self.bad_share_key().unwrap_or(VerifyError::Skipped(why)),
+            _ => VerifyError::Skipped(why),
         }
+    }
+
+    fn bad_share_key(&self) -> Option<VerifyError> {
+        let ids = &self.payload.operator_ids;
+        let keys = ShareBlob::split(&self.payload.shares_data, ids.len())?.keys();
+        let (id, _) = ids.iter().zip(keys).find(|(_, key)| PublicKey::from_bytes(key).is_err())?;
+        Some(VerifyError::ShareKey(*id))
+    }
+}
+
+/// As [`Item::verify`] for each entry, but checks their signatures together, which is faster.
+#[must_use]
+pub fn verify_all(items: &[Item]) -> Vec<Result<(), VerifyError>> {
+    let ids: Vec<_> = items.iter().map(Item::operator_numbers).collect();
+    let registrations: Vec<_> = items.iter().zip(&ids).map(|(item, ids)| item.registration(ids)).collect();
+    let verdicts = items.iter().zip(Registration::verify_many(&registrations));
+    verdicts
+        .map(|(item, verdict)| item.check_members().and(verdict.map_err(|why| item.explain(why))))
+        .collect()
+}
+
+/// The length of a committee's `sharesData`.
+pub(crate) const fn shares_len(operators: usize, layout: ShareLayout) -> usize {
+    match layout {
+        ShareLayout::Plain => ShareBlob::len_for(operators),
+        ShareLayout::Proven(_) => ShareBlob::proven_len_for(operators),
     }
 }
 
@@ -116,26 +161,4 @@ fn check_operators(data: &Data, ids: &[OperatorId]) -> Result<(), VerifyError> {
         keys.push((operator.id, key));
     }
     Ok(())
-}
-
-fn check_shares(
-    validator: &PublicKey,
-    ids: &[OperatorId],
-    keys: &[PublicKeyBytes],
-) -> Result<(), VerifyError> {
-    let mut shares = Vec::with_capacity(ids.len());
-    for (id, key) in ids.iter().zip(keys) {
-        shares.push((*id, PublicKey::from_bytes(key).map_err(|_| VerifyError::ShareKey(*id))?));
-    }
-    let threshold = Thresholds::of_size(ids.len()).quorum_len();
-    match shares_match_validator(validator, &shares, threshold) {
-        Ok(true) => Ok(()),
-        Ok(false)
-        | Err(
-            ShamirError::ZeroId
-            | ShamirError::DuplicateId(_)
-            | ShamirError::Threshold { .. }
-            | ShamirError::ZeroShare,
-        ) => Err(VerifyError::OtherKey),
-    }
 }
