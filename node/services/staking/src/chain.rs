@@ -8,6 +8,7 @@
 //! * [`Funds`], [`OperatorTerms`] and [`Quote`] come from contract views; [`nodes`] queries running SSV nodes
 //!   for off-chain state;
 //! * [`beacon`] reads the stake that a cluster will be charged for, and whether validators attest;
+//! * [`layout`] chooses the layout of shares by when their registration can land;
 //! * [`Caller`] simulates a call and then sends it, shows it or writes it for a Safe; [`bulk`] does so in
 //!   batches.
 //!
@@ -20,7 +21,7 @@ mod basis;
 pub mod beacon;
 pub mod bulk;
 mod caller;
-mod claims;
+pub(crate) mod claims;
 mod committee;
 mod error;
 mod eth;
@@ -31,6 +32,7 @@ mod gas;
 pub mod history;
 mod key_lookup;
 mod known_operators;
+pub mod layout;
 pub mod nodes;
 mod old_logs;
 mod operators;
@@ -42,6 +44,7 @@ mod runway;
 mod safe;
 pub mod selection;
 pub mod sender;
+pub(crate) mod share_keys;
 pub mod signer_key;
 pub(crate) mod system;
 mod token;

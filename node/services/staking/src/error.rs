@@ -11,6 +11,7 @@ use crate::chain::beacon::BeaconFailure;
 use crate::chain::{ChainError, Money};
 
 /// Why an operation failed. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
+/// A [`ChainError::Layout`] can also end a registration between two batches.
 ///
 /// Messages are for people, and name the remedy as the program `capstan` offers it.
 #[derive(Debug, thiserror::Error)]

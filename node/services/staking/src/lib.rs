@@ -7,7 +7,8 @@
 //! complete program.
 //!
 //! What can slash, strand or liquidate validators is checked before any call is sent or returned. A check
-//! that cannot be made fails with [`Error::Unchecked`], so give a beacon node.
+//! that cannot be made fails with [`Error::Unchecked`], so give a beacon node. Shares that may land on the
+//! wrong side of the fork Glamsterdam are refused with [`ChainError::Layout`].
 //!
 //! ```no_run
 //! use staking::{Check, Funding, Register, Selected, Signing, Split, Staking, ValidatorKey, Wallet};
@@ -50,6 +51,7 @@ pub use alloy_primitives::{Address, U256};
 pub use api_client::checkpoints::{FetchError, Source, Sources, SourcesError};
 pub use chain::beacon::BeaconFailure;
 pub use chain::bulk::{Batch, BatchOutcome, Bulk};
+pub use chain::layout::LayoutError;
 pub use chain::nodes::Answer;
 pub use chain::selection::Selected;
 pub use chain::signer_key::read as read_account_key;
@@ -74,6 +76,7 @@ pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
 pub use status::{ExitRequest, ValidatorStatus};
 pub use top_up::{TopUp, ToppedUp};
+pub use types::rules::{Deployment, ShareLayout};
 pub use types::{Epoch, ForkVersion, NetworkRules, OperatorId, PublicKeyBytes, Root, Slot, ValidatorIndex};
 pub use url::Url;
 
@@ -114,8 +117,9 @@ impl Staking {
         self.registry.with_history_urls(urls).into()
     }
 
-    /// Adds a beacon node, which tells the validators' effective balance and whether they are live. Without
-    /// one, validators are neither registered nor removed unless those checks are waived.
+    /// Adds a beacon node, which tells the validators' effective balance, whether they are live, and when the
+    /// fork Glamsterdam begins. Without one, validators are neither registered nor removed unless those checks
+    /// are waived.
     ///
     /// # Errors
     /// [`Error::Beacon`]

@@ -6,6 +6,7 @@
 
 mod cost;
 mod duties;
+mod fork;
 mod hold;
 mod rehearsal;
 mod silence;
@@ -26,7 +27,7 @@ use self::wait::{HANDOVER_EPOCHS, Wait};
 use crate::chain::beacon::Beacon;
 use crate::chain::bulk::Work;
 use crate::chain::history::History;
-use crate::chain::{Caller, Registry};
+use crate::chain::{Caller, ChainError, Registry};
 use crate::leave::{Departure, Leaving};
 use crate::{
     Error, Funding, Register, Result, Selected, Signing, Staking, ValidatorsLeft, ValidatorsRegistered,
@@ -159,7 +160,8 @@ impl Staking {
     /// owner's, which waits and registers. Repeat until [`Moved::next`] is `None`.
     ///
     /// # Errors
-    /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail.
+    /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail, or
+    /// if the fork Glamsterdam may begin before it.
     pub async fn move_to(&self, keyshares: &Keyshares, how: Move, signing: Signing) -> Result<Moved> {
         let (all, owner) = (&keyshares.shares, register::check(&self.registry, &keyshares.shares)?);
         let mover = Mover::open(
@@ -231,6 +233,12 @@ impl<'a> Mover<'a> {
         if let Some(removal) = removal {
             // A warning must not fail the move.
             let _untold = Box::pin(self.registry.warn_of_empty_slots(self.beacon, history.last_block)).await;
+            // Reading the logs may have taken long.
+            let items = &keyshares.shares[self.keys.len() - left.len()..];
+            Box::pin(self.must_end_before_fork(items, &history)).await?;
+            if !self.sends() {
+                Box::pin(self.tell_removal_deadline(items)).await?;
+            }
             let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));
             if !self.remove(removal, &mut moved).await? {
@@ -403,6 +411,10 @@ impl<'a> Mover<'a> {
                 Ok(registered) => return Ok(registered),
                 Err(error) => error,
             };
+            if matches!(error, Error::Chain(ChainError::Layout(_))) {
+                self.registry.out.warn(fork::STRANDED);
+                return Err(error);
+            }
             let may_pass = matches!(error, Error::Unchecked { .. } | Error::Stopped { .. })
                 || matches!(&error, Error::Chain(error) if !error.needs_decision());
             if !may_pass || attempts.next().is_none() {

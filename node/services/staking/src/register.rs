@@ -9,12 +9,16 @@ use contracts_abi::call::validator::{Assignment, bulk_register, register};
 use contracts_abi::view::accounting::asset_type_call;
 use contracts_abi::{Call, Cluster, ClusterRef, Generation};
 use keyshares::batches::batches;
+use keyshares::verify::verify_all;
 use keyshares::{Item, Keyshares, nonce};
 use serde::Serialize;
+use types::rules::ShareLayout;
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::bulk::{Batch, Bulk, Work};
+use crate::chain::claims::VERIFIED_AT_ONCE;
 use crate::chain::history::History;
+use crate::chain::share_keys::share_keys_of;
 use crate::chain::{
     Action, Added, Amount, Caller, ChainError, Funds, Money, Outlook, Proof, Quote, Registry, Runway,
 };
@@ -117,9 +121,9 @@ impl Staking {
     /// Registers validators. May be called again after a failure: already registered validators are skipped.
     ///
     /// # Errors
-    /// The shares are invalid, or are for another owner or nonce; another owner has a validator, or the
-    /// beacon node sees one live; a runway would be short; one of these checks cannot be made; the contract
-    /// would revert; a transaction is not mined.
+    /// The shares are invalid, or are for another owner, nonce or network; they may land on the wrong side of
+    /// the fork Glamsterdam; another owner has a validator, or the beacon node sees one live; a runway would be
+    /// short; one of these checks cannot be made; the contract would revert; a transaction is not mined.
     pub async fn register(
         &self,
         keyshares: &Keyshares,
@@ -137,18 +141,46 @@ impl Staking {
         signing: Signing,
         is_moving: bool,
     ) -> Result<ValidatorsRegistered> {
-        let (registry, all) = (&self.registry, &keyshares.shares);
-        let owner = check(registry, all)?;
-        let caller = Caller::open(registry, signing, Some(owner)).await?;
+        let all = &keyshares.shares;
+        let owner = check(&self.registry, all)?;
+        let registered = Box::pin(self.register_checked(owner, all, how, signing, is_moving)).await;
+        if registered.is_err() {
+            Box::pin(self.registry.warn_of_pending(owner, layout_of(all))).await;
+        }
+        registered
+    }
+
+    async fn register_checked(
+        &self,
+        owner: Address,
+        all: &[Item],
+        how: Register,
+        signing: Signing,
+        is_moving: bool,
+    ) -> Result<ValidatorsRegistered> {
+        let registry = &self.registry;
+        let layout = layout_of(all);
+        let caller = Caller::open(registry, signing.clone(), Some(owner)).await?;
         caller.must_be(owner)?;
         let keys: Vec<_> = all.iter().map(|item| item.data.public_key).collect();
-        let history =
-            registry.read_for_nonce(&caller, History::about(registry, owner, &keys, how.proof())).await?;
+        let history = registry
+            .read_for_nonce(&caller, History::about_shares(registry, owner, all, how.proof()))
+            .await?;
         if !how.ignore_other_owner {
             check_holders(&keys, &history)?;
         }
         check_registered(all, &history)?;
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
+        let mut deadline = None;
+        if !items.is_empty() {
+            let within = registry.time_to_land(&signing, count_calls(registry, items).await?);
+            Box::pin(registry.must_take(layout, within)).await?;
+            if !caller.sends() {
+                deadline = Box::pin(registry.tell_deadline(layout)).await?;
+            }
+        }
+        // The signers of a Safe see its batch's name, and not this command's warnings.
+        let deadline = deadline.map(|date| format!("; DO NOT EXECUTE from {date} on")).unwrap_or_default();
         let Plan { parts, batches, deposits, outlooks } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
         if !items.is_empty() && !is_moving {
@@ -166,7 +198,7 @@ impl Staking {
         }
         let action = |n: usize, to| {
             let what = format!(
-                "{}, paying {}",
+                "{}, paying {}{deadline}",
                 Work::Register.describe(&batches[n]),
                 registry.asset().money(deposits[n])
             );
@@ -179,12 +211,23 @@ impl Staking {
                 guard: before.map(|before| {
                     asset_type_call(owner, before.operators.iter().map(|id| id.get()).collect())
                 }),
+                layout: Some(layout),
                 ..action
             }
         };
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;
         Ok(ValidatorsRegistered { owner, already_registered: done.len(), runways, bulk })
     }
+}
+
+/// The layout of entries that have passed [`check`].
+pub(crate) fn layout_of(items: &[Item]) -> ShareLayout {
+    items.first().map_or(ShareLayout::Plain, |item| item.data.layout)
+}
+
+/// The number of transactions that register these validators.
+pub(crate) async fn count_calls(registry: &Registry, items: &[Item]) -> Result<usize> {
+    Ok(batches(items, registry.gas_for_validators().await?).len())
 }
 
 /// The transactions that a registration takes.
@@ -225,6 +268,7 @@ impl<'a> Plan<'a> {
     ) -> Result<Self> {
         check_operators(registry, &operators_in(items), history).await?;
         check_nonce(items, history)?;
+        check_share_keys(items, history)?;
         let parts = batches(items, registry.gas_for_validators().await?);
         let batches: Vec<_> = parts.iter().map(|part| to_batch(part)).collect();
         // Scripts that run once per call pay in every round; they see the value before signing.
@@ -371,16 +415,21 @@ macro_rules! unfit {
     ($($words:tt)*) => { return Err(Error::Keyshares(format!($($words)*))) };
 }
 
-/// Checks that all entries are valid, with one owner, consecutive nonces and no duplicate key. Returns the
-/// owner.
+/// Checks that all entries are valid, with one owner and layout, consecutive nonces and no duplicate key.
+/// Returns the owner.
 pub(crate) fn check(registry: &Registry, items: &[Item]) -> Result<Address> {
     let Some(first) = items.first() else { unfit!("contains no validators") };
     let (owner, mut nonce, mut keys) = (first.data.owner_address, first.data.owner_nonce, BTreeSet::new());
+    let mut share_keys = BTreeMap::new();
     let mut step = registry.out.steps("verifying the shares", items.len());
-    for item in items {
+    for (item, verdict) in items.iter().zip(items.chunks(VERIFIED_AT_ONCE).flat_map(verify_all)) {
         step();
         let data = &item.data;
-        item.verify().map_err(|why| Error::Keyshares(format!("validator {}: {why}", data.public_key)))?;
+        registry.must_be_named_by(data.layout).map_err(ChainError::from)?;
+        verdict.map_err(|why| Error::Keyshares(format!("validator {}: {why}", data.public_key)))?;
+        if data.layout != first.data.layout {
+            unfit!("has shares with and without proofs: split the keys again");
+        }
         if data.owner_address != owner {
             unfit!("has more than one owner: {owner} and {}", data.owner_address);
         }
@@ -390,13 +439,37 @@ pub(crate) fn check(registry: &Registry, items: &[Item]) -> Result<Address> {
         if !keys.insert(data.public_key) {
             unfit!("contains duplicate validator {}", data.public_key);
         }
+        for share_key in share_keys_of(item) {
+            if let Some(other) = share_keys.insert(share_key, data.public_key) {
+                return Err(share_key_taken(item, share_key.0, other));
+            }
+        }
         nonce = nonce::later(nonce, 1);
     }
     Ok(owner)
 }
 
-/// Fails if a validator is registered with other shares than this file's, or at a nonce that they are not
-/// signed for.
+/// Fails if another stored validator has one of the share keys. A validator's own are freed by its removal.
+fn check_share_keys(items: &[Item], history: &History) -> Result<()> {
+    for item in items {
+        for share_key in share_keys_of(item) {
+            if let Some(other) = history.user_of(&share_key).filter(|user| *user != item.data.public_key) {
+                return Err(share_key_taken(item, share_key.0, other));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn share_key_taken(item: &Item, operator: u64, other: PublicKeyBytes) -> Error {
+    Error::Keyshares(format!(
+        "share key already used: validator {} has the same one for operator {operator} as validator {other}, so nodes would \
+         skip it. Split its key again, or run `capstan dkg reshare`",
+        item.data.public_key
+    ))
+}
+
+/// Fails if a validator is registered with other shares than this file's, or so that nodes skip it.
 pub(crate) fn check_registered(items: &[Item], history: &History) -> Result<()> {
     let registrations = history.registrations();
     for item in items {
@@ -419,6 +492,14 @@ pub(crate) fn check_registered(items: &[Item], history: &History) -> Result<()> 
             by_count(count, "validator was", "validators were"),
             first.public_key
         );
+    }
+    for key in items.iter().map(|item| &item.data.public_key) {
+        if let Some(why) = history.why_skipped(key) {
+            unfit!(
+                "validator {key} is registered, but nodes skip it ({why}): split its key again with --moving, and use `capstan \
+                 validator move`"
+            );
+        }
     }
     Ok(())
 }

@@ -69,10 +69,12 @@ pub struct Shares {
 }
 
 impl Staking {
-    /// Splits keys among operators, on every core. Nothing is sent or written.
+    /// Splits keys among operators, on every core. Nothing is sent or written. From the fork Glamsterdam on,
+    /// by the chain's time, the shares have proofs.
     ///
     /// # Errors
-    /// An operator cannot be used; a keystore does not open; a key is given twice or is registered already.
+    /// An operator cannot be used; a keystore does not open; a key is given twice or is registered already;
+    /// the fork is too near to register shares before it.
     pub async fn split(&self, split: &Split, keys: Vec<ValidatorKey>) -> Result<Shares> {
         let (registry, owner) = (&self.registry, split.owner);
         let committees = split.committees.iter().map(|ids| committee(ids)).collect::<Result<Vec<_>>>()?;
@@ -89,13 +91,15 @@ impl Staking {
         let first = split.first_nonce.map_or(next, u64::from);
         let registrations_before =
             nonce::registrations_before(next, first).ok_or(Error::UsedNonce { first, next })?;
+        let layout = Box::pin(registry.layout_for_new_shares()).await?;
 
         let total = u64::try_from(keys.len()).unwrap_or(u64::MAX);
         let (mut progress, places) = (registry.out.begin("splitting", total), split.places(keys.len()));
         let work = |(n, (key, place)): (u64, (ValidatorKey, usize))| {
             let (name, operators) = (key.name(n), Arc::clone(&operators));
-            let split =
-                move || key.split(Committee { owner, operators: &operators[place] }, nonce::later(first, n));
+            let split = move || {
+                key.split(Committee { owner, operators: &operators[place], layout }, nonce::later(first, n))
+            };
             async move {
                 let item = tokio::task::spawn_blocking(split).await.unwrap_or_else(|error| Err(error.into()));
                 let item = item.map_err(|source| Error::Key { name: name.clone(), source })?;

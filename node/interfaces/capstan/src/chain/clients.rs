@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use common::{networks, urls};
 use daemon::config::NodeConfig;
+use staking::ChainError;
 use staking::chain::Registry;
-use staking::{ChainError, Staking};
 use types::NetworkRules;
 
 use super::args::ChainArgs;
@@ -115,9 +115,5 @@ impl ChainArgs {
             )),
             (None, _) => usage("the configuration names no execution client: pass --execution-url"),
         })
-    }
-
-    pub(crate) async fn staking(&self, out: Output) -> anyhow::Result<Staking> {
-        Ok(self.registry(out).await?.into())
     }
 }

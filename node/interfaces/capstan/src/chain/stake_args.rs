@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use staking::chain::Registry;
+use types::rules::Glamsterdam;
 
 use super::args::ChainArgs;
 use crate::exit::usage;
@@ -58,6 +59,18 @@ impl StakeArgs {
             }
         }
         Ok(registry)
+    }
+
+    /// As [`Self::open_for_call`], for a command that asks a beacon node only for the date of the fork. It does
+    /// not wait for the configured ones where that is certain.
+    pub(crate) async fn open_with_fork_date(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+        let rules = chain.rules()?;
+        let is_certain = rules.layouts().is_ok() && !matches!(rules.glamsterdam, Glamsterdam::WithGloas(_));
+        if is_certain && self.beacon_url.is_none() {
+            self.open_without_beacon(chain, out).await
+        } else {
+            self.open_for_call(chain, out).await
+        }
     }
 
     /// Opens the registry of `chain` with the other sources.

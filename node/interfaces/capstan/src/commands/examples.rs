@@ -18,10 +18,14 @@ Operator keys and the owner's nonce are read from the chain. The output is the s
 keyshares file. Register its validators before the owner registers any other: each share is bound
 to the owner's nonce.
 
-One transaction fits 80 validators with 4 operators (40 with 7, 30 with 10, 20 with 13). With more
-validators, each transaction's batch is also written to a separate numbered file (keyshares-1.json,
-keyshares-2.json ...), with consecutive nonces. Give the whole file to `capstan validator
-register`, or the numbered files, in order, to tools that send one transaction per file.
+From the fork Glamsterdam on, each share has a proof, and the file has version v2.0.0. Shares from
+before the fork cannot be registered after it.
+
+One transaction fits 65 validators with 4 operators (40 with 7, 28 with 10, 20 with 13; before the
+fork 80, 40, 30 and 20). With more validators, each transaction's batch is also written to a
+separate numbered file (keyshares-1.json, keyshares-2.json ...), with consecutive nonces. Give the
+whole file to `capstan validator register`, or the numbered files, in order, to tools that send one
+transaction per file.
 
 If you create several files before registering the first, their nonces must be consecutive: if the
 first file has 20 validators starting at nonce 7, pass --first-nonce 27 for the next.

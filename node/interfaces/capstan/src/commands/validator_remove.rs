@@ -47,6 +47,9 @@ pub struct RemoveArgs {
 pub struct ExitArgs {
     #[command(flatten)]
     of: ValidatorRemoveArgs,
+    /// HTTP API of a beacon node, to read when the fork Glamsterdam begins
+    #[arg(long, value_name = "URL", help_heading = None)]
+    beacon_url: Option<String>,
     /// Do not check that nodes accept the registrations. Operators sign no exit for one that they ignore
     #[arg(long, help_heading = None)]
     allow_ignored: bool,
@@ -76,7 +79,8 @@ pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
 pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
     let named = args.of.selection.read()?;
-    let staking = args.of.chain.staking(out).await?;
+    let beacon = StakeArgs::of_beacon(args.beacon_url.as_deref());
+    let staking = Staking::from(beacon.open_with_fork_date(&args.of.chain, out).await?);
     let done = staking.leave_as(leaving, &named, args.of.send.signing(&args.of.chain, out)?).await?;
     out.result(&done, &done)
 }

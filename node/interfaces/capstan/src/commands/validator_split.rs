@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use alloy_primitives::Address;
 use clap::Args;
@@ -11,12 +12,13 @@ use common::address;
 use common::words::{by_count, plural};
 use daemon::keys::password;
 use keyshares::batches::{self, BatchFile};
-use keyshares::file::VERSION;
+use keyshares::file::{PLAIN_VERSION, PROVEN_VERSION, has_proofs, version_of};
 use serde::Serialize;
-use staking::{Shares, Split, ValidatorKey};
+use staking::{ShareLayout, Shares, Split, Staking, ValidatorKey};
 use types::{OperatorId, PublicKeyBytes};
 
 use crate::chain::args::{ChainArgs, committee};
+use crate::chain::stake_args::StakeArgs;
 use crate::exit::usage;
 use crate::keystores::keystore_files;
 use crate::output::Output;
@@ -50,10 +52,13 @@ pub struct ValidatorSplitArgs {
     /// The shares are for `capstan validator move`, so the validators may already be registered by the owner
     #[arg(long)]
     pub moving: bool,
-    /// Version to write in the file. The layout is the same, but each ssv-keys release reads only its own
-    /// version
-    #[arg(long, value_name = "VERSION", default_value = VERSION, value_parser = ["v1.1.0", VERSION])]
-    pub file_version: String,
+    /// HTTP API of a beacon node, to read when the fork Glamsterdam begins
+    #[arg(long, value_name = "URL")]
+    pub beacon_url: Option<String>,
+    /// Version to write in the file: by default v1.2.0 before the fork Glamsterdam, and v2.0.0 from it on.
+    /// v1.1.0 is v1.2.0 for ssv-keys 1.1, which reads only its own version
+    #[arg(long, value_name = "VERSION", value_parser = ["v1.1.0", PLAIN_VERSION, PROVEN_VERSION])]
+    pub file_version: Option<String>,
     /// The keyshares file to write. If several transactions are needed, one numbered file per transaction is
     /// also written
     #[arg(long, value_name = "FILE")]
@@ -147,25 +152,28 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let mut split = Split::new(args.owner, []);
     (split.committees, split.first_nonce, split.is_moving) =
         (committees.clone(), args.first_nonce, args.moving);
-    let places = split.places(paths.len());
-    let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
-    let parts = batches::numbered(&args.out, counts.sum());
-    if let Some(taken) = std::iter::once(&args.out).chain(&parts).find(|file| file.exists()) {
-        return Err(usage(format!("{} already exists: rename it or use a different --out", taken.display())));
-    }
+    must_be_new(&args.out)?;
+    let count = paths.len();
     let password = Arc::new(password::from_file(&args.password_file, out)?);
     let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();
     args.chain.tell_default(out)?;
+    let registry =
+        StakeArgs::of_beacon(args.beacon_url.as_deref()).open_with_fork_date(&args.chain, out).await?;
+    // Opening the keystores takes long, so what can fail about the files is tried first.
+    let layout = registry.layout_within(Duration::ZERO).await?;
+    plan_files(args, &split, count, layout)?;
     let Shares { keyshares, registrations_before, unchecked_blocks, .. } =
-        args.chain.staking(out).await?.split(&split, keys).await?;
+        Staking::from(registry).split(&split, keys).await?;
     let (items, owner) = (keyshares.shares, args.owner);
+    let layout = items.first().map_or(layout, |item| item.data.layout);
+    let (version, parts) = plan_files(args, &split, count, layout)?;
     let validators = items.iter().map(|item| SplitValidator {
         public_key: item.data.public_key,
         owner_nonce: item.data.owner_nonce,
         operators: item.payload.operator_ids.clone(),
     });
     let validators = validators.collect();
-    let batches = batches::write(items, &args.file_version, common::time::unix_millis(), &args.out, &parts)?;
+    let batches = batches::write(items, version, common::time::unix_millis(), &args.out, &parts)?;
     let file = args.out.clone();
     Ok(ValidatorsSplit {
         file,
@@ -176,6 +184,34 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         registrations_before,
         unchecked_blocks,
     })
+}
+
+/// The version to write, and the numbered files for so many validators.
+fn plan_files<'a>(
+    args: &'a ValidatorSplitArgs,
+    split: &Split,
+    validators: usize,
+    layout: ShareLayout,
+) -> anyhow::Result<(&'a str, Vec<PathBuf>)> {
+    let needed = version_of(layout);
+    let version = args.file_version.as_deref().unwrap_or(needed);
+    if has_proofs(version) != has_proofs(needed) {
+        return Err(usage(format!(
+            "nodes would skip shares of --file-version {version}: this network takes {needed} now, so omit the flag"
+        )));
+    }
+    let places = split.places(validators);
+    let count = |run: &[usize]| batches::count(run.len(), split.committees[run[0]].len(), layout);
+    let parts = batches::numbered(&args.out, places.chunk_by(usize::eq).map(count).sum());
+    parts.iter().try_for_each(|part| must_be_new(part))?;
+    Ok((version, parts))
+}
+
+fn must_be_new(file: &Path) -> anyhow::Result<()> {
+    if file.exists() {
+        return Err(usage(format!("{} already exists: rename it or use a different --out", file.display())));
+    }
+    Ok(())
 }
 
 /// Parses `--operators`, then each `--spread`.

@@ -24,6 +24,7 @@ use super::error::ChainError;
 use super::eth::event;
 use super::history::History;
 use super::registry::Registry;
+use super::share_keys::Summary;
 
 /// The checkpoint's sources and, once fetched, its file.
 pub(super) struct CheckpointSource {
@@ -47,6 +48,8 @@ pub(super) struct CheckpointState {
     pub clusters: Vec<ClusterRow>,
     /// Registrations by the owner or of the requested keys, in chain order per key.
     pub registrations: Vec<Registration>,
+    /// Of every stored validator, if keys were requested.
+    pub summaries: Vec<Summary>,
 }
 
 impl CheckpointState {
@@ -54,7 +57,14 @@ impl CheckpointState {
         let mut before = Self::default();
         file.rewind()?;
         for row in Reader::new(BufReader::new(file))? {
-            match row? {
+            let row = row?;
+            if let Row::Registration(row) = &row
+                && row.is_accepted()
+                && !keys.is_empty()
+            {
+                before.summaries.push(Summary::new(row.key, row.members()));
+            }
+            match row {
                 Row::Operator(row) => before.operators.push(row),
                 Row::Owner(row) => {
                     before.nonces.insert(row.owner, row.next_nonce.into());

@@ -162,6 +162,13 @@ impl Beacon {
         }
     }
 
+    /// The chain's configuration as it was last read, even if no beacon node is in sync just now.
+    pub(crate) async fn known_spec(&self) -> Result<Arc<BeaconSpec>, BeaconFailure> {
+        let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await;
+        spec.map_err(|_| BeaconFailure("no response".to_owned()))?
+            .map_err(|error| BeaconFailure(error.to_string()))
+    }
+
     /// The beacon nodes.
     pub(crate) const fn nodes(&self) -> &BeaconNodes {
         &self.nodes

@@ -126,6 +126,11 @@ impl Bulk {
             let mut action = action(index, history.cluster(&batch.operators));
             action.what = format!("{place}: {}", action.what);
             let (outcome, events) = match caller.make(action).await {
+                // The same command would not resume.
+                Err(error @ Error::Chain(ChainError::Layout(_))) if index > 0 => {
+                    registry.out.warn(format_args!("stopped at {place}; the batches before it are done"));
+                    Err(error)
+                }
                 Err(error) if index > 0 && caller.sends() => {
                     Err(Error::Stopped { batch: index + 1, batches: total, source: error.into() })
                 }

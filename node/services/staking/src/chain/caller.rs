@@ -1,11 +1,13 @@
 //! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
 use common::files::write_new_secret;
 use contracts_abi::{Call, RegistryEvent, token};
 use keyshares::batches;
+use types::rules::ShareLayout;
 
 use super::error::ChainError;
 use super::funds::Asset;
@@ -31,12 +33,22 @@ pub struct Action {
     pub guard: Option<Vec<u8>>,
     /// Put this call in the same Safe transaction as the previous.
     pub joins_previous: bool,
+    /// The layout of the shares that it registers. It is sent only if nodes will still take that.
+    pub layout: Option<ShareLayout>,
 }
 
 impl Action {
     /// A call to the registry that pays nothing.
     pub fn new(what: impl Into<String>, call: Call) -> Self {
-        Self { what: what.into(), call, to: None, deposit: U256::ZERO, guard: None, joins_previous: false }
+        Self {
+            what: what.into(),
+            call,
+            to: None,
+            deposit: U256::ZERO,
+            guard: None,
+            joins_previous: false,
+            layout: None,
+        }
     }
 
     /// Sets the amount paid into a cluster.
@@ -68,6 +80,8 @@ pub struct Caller<'a> {
     unsent_deposits: U256,
     /// Set if a previous run may just have made the same payment; builds the error.
     doubt: Option<fn(Address) -> ChainError>,
+    /// How long one call may take to get into a block.
+    time_to_land: Duration,
 }
 
 impl<'a> Caller<'a> {
@@ -84,6 +98,7 @@ impl<'a> Caller<'a> {
         let (from, named, replaces) =
             (signing.from, signing.from.or(default_account), signing.replace_pending);
         let if_nonce = signing.if_nonce;
+        let time_to_land = registry.time_to_land(&signing, 1);
         let mut doubt: Option<fn(Address) -> ChainError> = None;
         let safe = if let Wallet::Safe(file) = &signing.wallet { Some(file.clone()) } else { None };
         let (account, mode) = if let Some(mut sender) = Sender::open(registry, signing, named).await? {
@@ -111,7 +126,7 @@ impl<'a> Caller<'a> {
             let mode = safe.map_or(Mode::Show, |file| Mode::Safe { files: vec![file], batches: Vec::new() });
             (named.ok_or_else(unnamed)?, mode)
         };
-        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, doubt })
+        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, doubt, time_to_land })
     }
 
     /// Whether calls are only shown.
@@ -204,7 +219,7 @@ impl<'a> Caller<'a> {
     /// # Errors
     /// The account cannot pay, the contract refuses, or the transaction does not get into a block.
     pub async fn make(&mut self, action: Action) -> Result<(Outcome, Vec<RegistryEvent>)> {
-        let Action { what, call, to, deposit, guard, joins_previous } = action;
+        let Action { what, call, to, deposit, guard, joins_previous, layout } = action;
         let (to, chain_id) = (to.unwrap_or(self.registry.address), self.registry.chain_id);
         let approval = self.check_deposit(deposit).await?;
         let refused_now = match self.registry.rpc.simulate(self.account, to, &call).await {
@@ -222,7 +237,13 @@ impl<'a> Caller<'a> {
                 if let Some((token, approve)) = approval {
                     sender.send(token, approve).await.map_err(Error::Approval)?;
                 }
+                if let Some(layout) = layout {
+                    Box::pin(self.registry.must_take(layout, self.time_to_land)).await?;
+                }
                 let Mined { hash, block, events, .. } = sender.send(to, call).await?;
+                if let Some(layout) = layout {
+                    Box::pin(self.registry.must_have_landed_in_time(layout, hash, block)).await?;
+                }
                 return Ok((Outcome::Sent { transaction_hash: hash, block }, events));
             }
             Mode::Show => {

@@ -6,6 +6,7 @@ use execution::CallError;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::amount::Money;
+use super::layout::LayoutError;
 
 /// Why a contract command failed.
 #[derive(Debug, thiserror::Error)]
@@ -411,6 +412,9 @@ pub enum ChainError {
         /// Its id.
         id: OperatorId,
     },
+    /// Because of the fork Glamsterdam, nodes would or might skip the registration.
+    #[error(transparent)]
+    Layout(#[from] LayoutError),
     /// The chain knows no such operator.
     #[error("operator {id} is not registered on this network: check the ids")]
     UnknownOperator {
@@ -474,6 +478,7 @@ impl ChainError {
                 | Self::Replaced { .. }
                 | Self::NonceTaken { .. }
                 | Self::Unconfirmed { .. }
+                | Self::Layout(_)
                 | Self::Liquidated
                 | Self::ShortRunway(_)
         )

@@ -12,11 +12,12 @@ use keyshares::{Item, nonce};
 use types::{OperatorId, PublicKeyBytes};
 
 use super::basis::CheckpointState;
-use super::claims::{self, Claim};
+use super::claims::{Claim, Claims};
 use super::error::ChainError;
 use super::eth::event;
 use super::known_operators::KnownOperators;
 use super::registry::{Found, Proof, Registry};
+use super::share_keys::ShareKey;
 
 /// Time limit for checking blocks for omitted registrations before a split, when nothing is paid yet.
 const CHECK_BEFORE_SHARES: Duration = Duration::from_secs(60);
@@ -43,7 +44,7 @@ pub struct History {
     removed: BTreeSet<PublicKeyBytes>,
     next_nonce: u64,
     fee_recipient: Address,
-    claims: BTreeMap<PublicKeyBytes, Claim>,
+    claims: Claims,
     /// Number of blocks whose logs are unverified and may be incomplete.
     pub unchecked_blocks: u64,
     /// The last block that was read.
@@ -84,7 +85,7 @@ impl History {
             found.logs.append(&mut registry.logs(&vec![operator_topics()], proof).await?.logs);
             found.logs.sort_by_key(ContractLog::place);
         }
-        Ok(Self::of(owner, CheckpointState::default(), found, BTreeMap::new()))
+        Ok(Self::of(owner, CheckpointState::default(), found, Claims::default()))
     }
 
     /// Reads the history, including all operators and any owner's use of `keys`.
@@ -97,10 +98,29 @@ impl History {
         keys: &[PublicKeyBytes],
         proof: Proof,
     ) -> Result<Self, ChainError> {
+        Self::with_claims(registry, owner, keys, &[], proof).await
+    }
+
+    /// As [`Self::about`] the validators of these entries, and with any validator's use of their share keys.
+    pub(crate) async fn about_shares(
+        registry: &Registry,
+        owner: Address,
+        items: &[Item],
+        proof: Proof,
+    ) -> Result<Self, ChainError> {
+        let keys: Vec<_> = items.iter().map(|item| item.data.public_key).collect();
+        Self::with_claims(registry, owner, &keys, items, proof).await
+    }
+
+    async fn with_claims(
+        registry: &Registry,
+        owner: Address,
+        keys: &[PublicKeyBytes],
+        planned: &[Item],
+        proof: Proof,
+    ) -> Result<Self, ChainError> {
         registry.check_head().await?;
-        let before = registry.read_checkpoint(owner, keys).await?;
-        let found = Box::pin(registry.logs_about(owner, keys, proof)).await?;
-        let claims = claims::replay(&before, &found.logs, owner, keys, &registry.out);
+        let (before, found, claims) = Box::pin(registry.read_claims(owner, keys, planned, proof)).await?;
         let history = Self::of(owner, before, found, claims);
         if history.before.block.is_some() {
             Box::pin(registry.verify_checkpoint(&history, keys)).await?;
@@ -108,12 +128,7 @@ impl History {
         Ok(history)
     }
 
-    fn of(
-        owner: Address,
-        mut before: CheckpointState,
-        found: Found,
-        claims: BTreeMap<PublicKeyBytes, Claim>,
-    ) -> Self {
+    fn of(owner: Address, mut before: CheckpointState, found: Found, claims: Claims) -> Self {
         let mut history = Self {
             owner,
             before: CheckpointState::default(),
@@ -308,7 +323,26 @@ impl History {
 
     /// Returns the claim on one of the queried keys.
     pub(crate) fn claim(&self, key: &PublicKeyBytes) -> Claim {
-        self.claims.get(key).cloned().unwrap_or_default()
+        self.claims.of(key)
+    }
+
+    /// The stored validator that has one of the queried share keys.
+    pub(crate) fn user_of(&self, share_key: &ShareKey) -> Option<PublicKeyBytes> {
+        self.claims.user_of(share_key)
+    }
+
+    /// Why nodes skip the owner's registration of a queried key, unless the reason is another owner.
+    pub(crate) fn why_skipped(&self, key: &PublicKeyBytes) -> Option<String> {
+        let claim = self.claim(key);
+        let is_explained = claim.holder == Some(self.owner) || claim.ignored_for.is_some();
+        if is_explained || !self.registrations.contains_key(key) {
+            return None;
+        }
+        Some(
+            claim
+                .skipped
+                .map_or_else(|| "the checkpoint lists it as ignored".to_owned(), |why| why.to_string()),
+        )
     }
 
     /// The current validators of one of the owner's clusters.

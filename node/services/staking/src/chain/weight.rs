@@ -131,6 +131,11 @@ impl Registry {
         self.sources.beacon.as_ref()
     }
 
+    /// Why the beacon node that it was given could not be opened.
+    pub(super) const fn beacon_failure(&self) -> Option<&BeaconFailure> {
+        self.sources.failure.as_ref()
+    }
+
     /// Its beacon node.
     ///
     /// # Errors

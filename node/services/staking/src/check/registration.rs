@@ -7,11 +7,13 @@ use alloy_primitives::Address;
 use common::words::plural;
 use keyshares::Item;
 use keyshares::split::Committee;
-use keyshares::verify::VerifyError;
+use keyshares::verify::{VerifyError, verify_all};
 use types::PublicKeyBytes;
+use types::rules::ShareLayout;
 
 use super::Check;
 use super::report::{Candidate, Verdict};
+use crate::chain::claims::VERIFIED_AT_ONCE;
 use crate::chain::history::{History, RegisteredOperator, Registration};
 use crate::chain::nodes::Answer;
 use crate::chain::selection::Selected;
@@ -27,18 +29,13 @@ pub async fn check(
 ) -> crate::Result<Vec<Candidate>> {
     let (owner, registrations, head) =
         (history.owner, history.registrations(), registry.block_number().await?);
-    let (recipient, mut committees, mut candidates) =
-        (judge_fee_recipient(history, args), BTreeMap::new(), Vec::new());
-    let mut step = registry.out.steps("verifying the shares", named.len());
+    let recipient = judge_fee_recipient(history, args);
+    let shares = Box::pin(judge_shares(registry, history, named)).await?;
+    let mut candidates = Vec::new();
     for Selected { key, item, .. } in named {
-        step();
         let (mut one, claim) = (Candidate::new(*key, Some(owner)), history.claim(key));
-        if let Some(registration) = registrations.get(key) {
+        if let Some((registration, shares)) = registrations.get(key).zip(shares.get(key)) {
             let ids = &registration.operators;
-            let operators = match committees.entry(ids) {
-                Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(entry) => entry.insert(history.operators(registry, ids).await),
-            };
             (one.operators, one.block) = (ids.clone(), Some(registration.block));
             let ignored = claim.ignored_for.map(|holder| (Answer::No, ignored_message(holder)));
             one.record(
@@ -46,16 +43,10 @@ pub async fn check(
                 ignored
                     .unwrap_or_else(|| judge_depth(registration.block, head, registry.rules.follow_distance)),
             );
-            let shares = match verify_shares(*key, owner, registration, operators, item.as_ref()) {
-                Ok(()) => (
-                    Answer::Yes,
-                    "the shares are signed for the correct nonce, and combine to the validator's key"
-                        .to_owned(),
-                ),
-                Err(why) => (Answer::No, why),
-            };
-            one.record("shares", shares);
+            one.record("shares", shares.clone());
             one.record("fee_recipient", recipient.clone());
+        } else if let Some(Err(why)) = item.as_ref().map(|item| registry.must_be_named_by(item.data.layout)) {
+            one.record("registered", (Answer::No, why.to_string()));
         } else {
             let other = claim.holder.map(|holder| format!(", but by {holder}")).unwrap_or_default();
             one.record("registered", (Answer::No, format!("not registered by {owner}{other}")));
@@ -93,15 +84,56 @@ fn judge_depth(block: u64, head: u64, follow_distance: u64) -> Verdict {
     }
 }
 
-/// Judges the shares that are on chain, with the nonce that nodes count for them.
-fn verify_shares(
-    key: PublicKeyBytes,
+/// Judges the shares that are on chain, with the nonce that nodes count for them and the layout of their block.
+async fn judge_shares(
+    registry: &Registry,
+    history: &History,
+    named: &[&Selected],
+) -> Result<BTreeMap<PublicKeyBytes, Verdict>, ChainError> {
+    let registered: Vec<_> =
+        named.iter().filter_map(|one| Some((*one, history.registrations().get(&one.key)?))).collect();
+    let blocks = registered.iter().map(|(_, registration)| registration.block).collect();
+    let layouts = registry.layouts_of(blocks).await?;
+    let mut committees = BTreeMap::new();
+    let mut verdicts = BTreeMap::new();
+    let mut step = registry.out.steps("verifying the shares", registered.len());
+    for chunk in registered.chunks(VERIFIED_AT_ONCE) {
+        let mut items = Vec::new();
+        for (one, registration) in chunk {
+            step();
+            if let Some(doubt) = layouts.doubt(registration.block) {
+                verdicts.insert(one.key, (Answer::Unknown, doubt.to_string()));
+                continue;
+            }
+            let operators = match committees.entry(&registration.operators) {
+                Entry::Occupied(entry) => entry.into_mut(),
+                Entry::Vacant(entry) => {
+                    entry.insert(history.operators(registry, &registration.operators).await)
+                }
+            };
+            match registered_item(one, history.owner, registration, operators, layouts.of(registration.block))
+            {
+                Ok(item) => items.push(item),
+                Err(why) => drop(verdicts.insert(one.key, (Answer::No, why))),
+            }
+        }
+        for (item, verified) in items.iter().zip(verify_all(&items)) {
+            let key = item.data.public_key;
+            verdicts.insert(key, to_verdict(verified, history.why_skipped(&key)));
+        }
+    }
+    Ok(verdicts)
+}
+
+/// The keyshares entry that a registration amounts to, unless it contradicts the validator's file.
+fn registered_item(
+    Selected { key, item: file, .. }: &Selected,
     owner: Address,
     registration: &Registration,
     operators: &Result<Vec<RegisteredOperator>, ChainError>,
-    file: Option<&Item>,
-) -> Result<(), String> {
-    if file.is_some_and(|item| !registration.is_of(item)) {
+    layout: ShareLayout,
+) -> Result<Item, String> {
+    if file.as_ref().is_some_and(|item| !registration.is_of(item)) {
         return Err("the registered shares or operators differ from the keyshares file".to_owned());
     }
     let operators = operators.as_ref().map_err(ToString::to_string)?;
@@ -109,12 +141,25 @@ fn verify_shares(
     if let Some((_, operator)) = keys.find(|(entry, operator)| !operator.has_key(&entry.operator_key)) {
         return Err(format!("not encrypted to the registered key of operator {}", operator.id));
     }
-    let item =
-        Committee { owner, operators }.item(key, registration.nonce, registration.shares.clone().into());
-    match item.verify() {
-        Err(VerifyError::Signature { .. }) => Err(
-            "the shares were registered at the wrong nonce, so nodes ignore them: remove the validator and split its key again".to_owned(),
-        ),
-        verified => verified.map_err(|why| format!("remove the validator and split its key again: {why}")),
-    }
+    Ok(Committee { owner, operators, layout }.item(
+        *key,
+        registration.nonce,
+        registration.shares.clone().into(),
+    ))
+}
+
+fn to_verdict(verified: Result<(), VerifyError>, why_skipped: Option<String>) -> Verdict {
+    const REMEDY: &str = "remove the validator and split its key again";
+    let why = match (verified, why_skipped) {
+        (Ok(()), None) => {
+            let good = "the shares are signed for the correct nonce, and combine to the validator's key";
+            return (Answer::Yes, good.to_owned());
+        }
+        (Err(VerifyError::Signature { .. }), _) => {
+            format!("the shares were registered at the wrong nonce, so nodes ignore them: {REMEDY}")
+        }
+        (Ok(()) | Err(VerifyError::Length { .. }), Some(why)) => format!("{REMEDY}: nodes skip it ({why})"),
+        (Err(why), _) => format!("{REMEDY}: {why}"),
+    };
+    (Answer::No, why)
 }

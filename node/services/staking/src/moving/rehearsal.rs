@@ -31,11 +31,12 @@ impl Mover<'_> {
         // A Safe caller that never writes its file. Unlike calldata mode, it fails on every obstacle.
         let caller =
             Caller::open(registry, Signing::new(Wallet::Safe(PathBuf::new())), Some(self.owner)).await?;
-        let reading = History::about(registry, self.owner, &self.keys, self.how.register.proof());
+        let reading = History::about_shares(registry, self.owner, all, self.how.register.proof());
         let history = registry.read_current(&caller, reading).await?;
         let (done, items) = all.split_at(count_done(all, &history));
         register::check_holders(&self.keys[..done.len()], &history)?;
         register::check_registered(done, &history)?;
+        Box::pin(self.must_end_before_fork(items, &history)).await?;
         let mut freed = BTreeMap::<OperatorId, u32>::new();
         for id in items.iter().flat_map(|item| history.claim(&item.data.public_key).operators) {
             *freed.entry(id).or_default() += 1;
@@ -101,9 +102,14 @@ impl Mover<'_> {
 
 /// The most gas that the removal of these validators takes.
 pub(super) fn removal_gas(keys: &[PublicKeyBytes], history: &History) -> U256 {
-    let clusters: BTreeSet<_> = keys.iter().map(|key| history.claim(key).operators).collect();
-    let batches = clusters.len() + keys.len() / MAX_VALIDATORS;
+    let batches = removal_batches(keys, history);
     U256::from(batches) * U256::from(GAS_PER_BATCH) + U256::from(keys.len()) * U256::from(GAS_PER_VALIDATOR)
+}
+
+/// The most transactions that it takes.
+pub(super) fn removal_batches(keys: &[PublicKeyBytes], history: &History) -> usize {
+    let clusters: BTreeSet<_> = keys.iter().map(|key| history.claim(key).operators).collect();
+    clusters.len() + keys.len() / MAX_VALIDATORS
 }
 
 /// Fails if a cluster needs several batches: unsent calls need a signing round for each, with the validators

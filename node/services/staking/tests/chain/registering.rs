@@ -55,7 +55,11 @@ async fn clusters_may_alternate_in_one_file() {
             .operators(&registry, &ids)
             .await
             .unwrap();
-        let committee = keyshares::split::Committee { owner: account(1), operators: &found };
+        let committee = keyshares::split::Committee {
+            owner: account(1),
+            operators: &found,
+            layout: staking::ShareLayout::Plain,
+        };
         items.push(committee.split(&secret(number), u64::from(number) - 1, &mut rand::rng()).unwrap());
     }
     let (shares, staking) = (keyshares::Keyshares::new(items, 0), world.staking().await);

@@ -144,7 +144,8 @@ impl World {
             password_file: self.path("password"),
             first_nonce: None,
             moving: false,
-            file_version: "v1.2.0".to_owned(),
+            beacon_url: None,
+            file_version: None,
             spread: Vec::new(),
             out: self.path(out),
         }

@@ -177,7 +177,7 @@ async fn validators_are_spread_over_committees_with_consecutive_nonces() {
     assert!(
         validator_split::split(&args, OUT).await.unwrap_err().to_string().contains("duplicate committee")
     );
-    (args.spread, args.file_version) = (vec!["5,1,2,3".to_owned()], "v1.1.0".to_owned());
+    (args.spread, args.file_version) = (vec!["5,1,2,3".to_owned()], Some("v1.1.0".to_owned()));
     let split = validator_split::split(&args, OUT).await.unwrap();
     let places: Vec<_> =
         split.validators.iter().map(|one| (one.owner_nonce, one.operators[3].get())).collect();

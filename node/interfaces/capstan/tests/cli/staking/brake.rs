@@ -26,7 +26,7 @@ fn register(chain: &Chain, node: &Node) {
     let operators = [&OPERATORS[..3], &[own]].concat();
     chain.place.write("neighbour", KEYS[2], 0o600);
     for (owner, signer, validators) in [(OWNER, "owner", &[0, 1][..]), (NEIGHBOUR, "neighbour", &[2])] {
-        let committee = Committee { owner, operators: &operators };
+        let committee = Committee { owner, operators: &operators, layout: ShareLayout::Plain };
         let split = |(nonce, n): (u64, &u64)| committee.split(&secret(*n), nonce, &mut rand::rng()).unwrap();
         let file = format!("{signer}.json");
         Keyshares::new((0..).zip(validators).map(split).collect(), 0)

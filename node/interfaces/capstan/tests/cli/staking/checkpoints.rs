@@ -79,7 +79,7 @@ impl Pruned {
 
     /// A keyshares file of one more validator.
     fn keyshares(&self, name: &str, key: u64, nonce: u64) {
-        let committee = Committee { owner: OWNER, operators: &OPERATORS[..4] };
+        let committee = Committee { owner: OWNER, operators: &OPERATORS[..4], layout: ShareLayout::Plain };
         let item = committee.split(&secret(key), nonce, &mut rand::rng()).unwrap();
         Keyshares::new(vec![item], 0).write(&self.chain.place.path(name)).unwrap();
     }
@@ -277,7 +277,11 @@ fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
     world.chain.administer(&call::operator::register(&text, U256::from(FEE), false).calldata);
     let own =
         RegisteredOperator { id: OperatorId(6), key: OperatorPublicKey::from_base64(&text).unwrap(), text };
-    let committee = Committee { owner: OWNER, operators: &[&OPERATORS[..3], &[own]].concat() };
+    let committee = Committee {
+        owner: OWNER,
+        operators: &[&OPERATORS[..3], &[own]].concat(),
+        layout: ShareLayout::Plain,
+    };
     let item = committee.split(&secret(2), 2, &mut rand::rng()).unwrap();
     Keyshares::new(vec![item], 0).write(&world.chain.place.path("own")).unwrap();
     let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
@@ -412,7 +416,11 @@ fn no_share_goes_to_a_checkpoint_s_key_that_the_contract_does_not_confirm() {
         let mut rows = rows.clone();
         let Row::Operator(row) = &mut rows[2] else { panic!("operators come first") };
         row.public_text = operators[2].text.clone().into_bytes();
-        let item = Committee { owner: OWNER, operators: &operators }.split(&secret(2), 2, &mut rand::rng());
+        let item = Committee { owner: OWNER, operators: &operators, layout: ShareLayout::Plain }.split(
+            &secret(2),
+            2,
+            &mut rand::rng(),
+        );
         Keyshares::new(vec![item.unwrap()], 0).write(&chain.place.path("next")).unwrap();
         for command in [&split, &init, &register] {
             chain.refused(&format!("{command} {}", source(&rows)), "the checkpoint's key for operator 3");

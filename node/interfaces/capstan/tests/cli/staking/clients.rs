@@ -58,7 +58,7 @@ fn fees_above_the_ceilings_are_refused() {
 fn a_lagging_head_does_not_hide_a_used_nonce() {
     let mut chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR]);
-    let committee = Committee { owner: OWNER, operators: &OPERATORS[1..] };
+    let committee = Committee { owner: OWNER, operators: &OPERATORS[1..], layout: ShareLayout::Plain };
     let item = committee.split(&secret(9), 0, &mut rand::rng()).unwrap();
     Keyshares::new(vec![item], 0).write(&chain.place.path("late")).unwrap();
     let before = chain.block();

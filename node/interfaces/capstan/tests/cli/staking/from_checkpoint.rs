@@ -48,7 +48,7 @@ impl Chain {
     }
 
     /// Writes the keystore of the n-th validator, and returns the command that splits it.
-    fn splitting(&self, n: u64, operators: &str) -> String {
+    pub(super) fn splitting(&self, n: u64, operators: &str) -> String {
         let password = Password::new("a password").unwrap();
         let keystore = ValidatorKeystore::encrypt(&secret(n), &password, Kdf::Pbkdf2, "", &mut rand::rng());
         self.place.write(&format!("keystore-{n}"), &keystore.unwrap().to_json().unwrap(), 0o600);

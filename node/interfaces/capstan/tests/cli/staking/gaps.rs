@@ -25,8 +25,11 @@ impl Chain {
     /// Writes the shares of the n-th validator, for nonce n, to the file `keys-n`, and returns the command
     /// that registers them.
     fn registering(&self, n: u64) -> String {
-        let item =
-            Committee { owner: OWNER, operators: &OPERATORS[..4] }.split(&secret(n), n, &mut rand::rng());
+        let item = Committee { owner: OWNER, operators: &OPERATORS[..4], layout: ShareLayout::Plain }.split(
+            &secret(n),
+            n,
+            &mut rand::rng(),
+        );
         Keyshares::new(vec![item.unwrap()], 0).write(&self.place.path(&format!("keys-{n}"))).unwrap();
         format!("validator register --keyshares keys-{n} --days 365 {BY_OWNER}")
     }
@@ -86,8 +89,11 @@ fn an_exit_is_refused_for_a_registration_that_nodes_ignore_but_not_for_a_missing
     chain.ok(&chain.registering(0));
     let first = chain.block();
     chain.ok(&chain.registering(1));
-    let item =
-        Committee { owner: OPERATOR, operators: &OPERATORS[..4] }.split(&secret(1), 0, &mut rand::rng());
+    let item = Committee { owner: OPERATOR, operators: &OPERATORS[..4], layout: ShareLayout::Plain }.split(
+        &secret(1),
+        0,
+        &mut rand::rng(),
+    );
     Keyshares::new(vec![item.unwrap()], 0).write(&chain.place.path("second")).unwrap();
     let second = "--keyshares second --signer-key-file operator";
     chain.ok(&format!("validator register {second} --days 9 --ignore-other-owner"));
@@ -98,7 +104,11 @@ fn an_exit_is_refused_for_a_registration_that_nodes_ignore_but_not_for_a_missing
     // With this client the second nonce looks wrong, and the next shares get one that is used.
     chain.omit(first);
     chain.ok(&format!("validator exit --keyshares keys-1 {BY_OWNER}"));
-    let item = Committee { owner: OWNER, operators: &OPERATORS[..4] }.split(&secret(2), 1, &mut rand::rng());
+    let item = Committee { owner: OWNER, operators: &OPERATORS[..4], layout: ShareLayout::Plain }.split(
+        &secret(2),
+        1,
+        &mut rand::rng(),
+    );
     Keyshares::new(vec![item.unwrap()], 0).write(&chain.place.path("late")).unwrap();
     chain.ok(&format!("validator register --keyshares late --days 365 --trust-logs {BY_OWNER}"));
     chain.url = chain.anvil.url.clone();

@@ -17,6 +17,7 @@ mod pools;
 mod ready;
 mod released;
 mod requests;
+mod skipped;
 mod stake;
 mod unchecked;
 mod unusual_keys;
@@ -33,6 +34,7 @@ use crypto::rsa::OperatorPrivateKey;
 use keyshares::Keyshares;
 use keyshares::split::Committee;
 use serde_json::{Value, json};
+use staking::ShareLayout;
 use staking::chain::history::RegisteredOperator;
 use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::rpc::{self, Rpc};
@@ -187,7 +189,7 @@ impl Chain {
     fn keyshares(&self, name: &str, committees: &[[usize; 4]]) {
         let item = |(nonce, ids): (u64, &[usize; 4])| {
             let operators = ids.map(|id| OPERATORS[id - 1].clone());
-            Committee { owner: OWNER, operators: &operators }
+            Committee { owner: OWNER, operators: &operators, layout: ShareLayout::Plain }
                 .split(&secret(nonce), nonce, &mut rand::rng())
                 .unwrap()
         };

@@ -80,8 +80,9 @@ impl World {
     /// Writes new shares of the first validator.
     fn split(&self, file: &str, owner: Address, nonce: u64, ids: [usize; 4]) {
         let operators = ids.map(|id| OPERATORS[id - 1].clone());
-        let item =
-            Committee { owner, operators: &operators }.split(&secret(0), nonce, &mut rand::rng()).unwrap();
+        let item = Committee { owner, operators: &operators, layout: ShareLayout::Plain }
+            .split(&secret(0), nonce, &mut rand::rng())
+            .unwrap();
         Keyshares::new(vec![item], 0).write(&self.chain.place.path(file)).unwrap();
     }
 

@@ -70,7 +70,7 @@ fn calls_that_are_built_from_the_list_alone_are_accepted() {
         assert!(chain.transact(withdrawal(cluster, 10_000_000)), "{cluster}");
         assert!(!chain.transact(withdrawal(cluster, 10_000_000)), "that state is outdated now");
     }
-    let committee = Committee { owner: OWNER, operators: &OPERATORS[..4] };
+    let committee = Committee { owner: OWNER, operators: &OPERATORS[..4], layout: ShareLayout::Plain };
     let item = committee.split(&secret(9), owner["nonce"].as_u64().unwrap(), &mut rand::rng()).unwrap();
     Keyshares::new(vec![item], 0).write(&chain.place.path("more")).unwrap();
     chain.ok(&REGISTER.replace("keys ", "more "));

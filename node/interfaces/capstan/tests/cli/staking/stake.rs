@@ -129,7 +129,9 @@ fn no_option_is_advised_that_was_given() {
     let chain = Chain::start(&[]);
     let operators = &OPERATORS[..4];
     for (nonce, (n, file)) in (0..).zip([(1, "first"), (0, "keys")]) {
-        let item = Committee { owner: OWNER, operators }.split(&secret(n), nonce, &mut rand::rng()).unwrap();
+        let item = Committee { owner: OWNER, operators, layout: ShareLayout::Plain }
+            .split(&secret(n), nonce, &mut rand::rng())
+            .unwrap();
         Keyshares::new(vec![item], 0).write(&chain.place.path(file)).unwrap();
     }
     chain.ok(&REGISTER.replace("keys ", "first "));

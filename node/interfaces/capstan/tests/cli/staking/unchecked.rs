@@ -107,7 +107,7 @@ fn a_beacon_node_that_cannot_tell_is_no_check() {
 fn more_validators_do_not_use_up_the_runway() {
     let world = World::registered();
     std::fs::rename(world.chain.place.path("keys"), world.chain.place.path("first")).unwrap();
-    let committee = Committee { owner: OWNER, operators: &OPERATORS[..4] };
+    let committee = Committee { owner: OWNER, operators: &OPERATORS[..4], layout: ShareLayout::Plain };
     let more = (1..=4).map(|n| committee.split(&secret(n), n, &mut rand::rng()).unwrap());
     Keyshares::new(more.collect(), 0).write(&world.chain.place.path("keys")).unwrap();
     let register = format!("{NEW} {}", world.node);

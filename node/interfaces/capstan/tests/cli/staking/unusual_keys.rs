@@ -69,8 +69,9 @@ fn register(chain: &Chain, keys: &[OperatorPrivateKey; 3]) {
         chain.administer(&call::operator::register(text, U256::from(FEE), false).calldata);
     }
     let assignment = |n| {
-        let item =
-            Committee { owner: OWNER, operators: &operators }.split(&secret(n), n, &mut rand::rng()).unwrap();
+        let item = Committee { owner: OWNER, operators: &operators, layout: ShareLayout::Plain }
+            .split(&secret(n), n, &mut rand::rng())
+            .unwrap();
         Assignment { public_key: key(n).0.to_vec(), shares: item.payload.shares_data.to_vec() }
     };
     let to = ClusterRef { operator_ids: vec![6, 7, 8, 9], cluster: Cluster::NEW };

@@ -22,7 +22,11 @@ impl Mover {
         world.chain.administer(&call::operator::register(&text, U256::from(FEE), false).calldata);
         let key = OperatorPublicKey::from_base64(&text).unwrap();
         let operators = [&OPERATORS[..3], &[RegisteredOperator { id: OperatorId(6), key, text }]].concat();
-        let item = Committee { owner: OWNER, operators: &operators }.split(&secret(2), 2, &mut rand::rng());
+        let item = Committee { owner: OWNER, operators: &operators, layout: ShareLayout::Plain }.split(
+            &secret(2),
+            2,
+            &mut rand::rng(),
+        );
         Keyshares::new(vec![item.unwrap()], 0).write(&world.chain.place.path("own")).unwrap();
         let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
         world.chain.ok(&REGISTER.replace("keys ", "own "));

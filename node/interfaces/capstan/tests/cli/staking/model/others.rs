@@ -5,6 +5,7 @@ use alloy_primitives::{Address, U256};
 use contracts_abi::call::validator::Assignment;
 use contracts_abi::{Generation, RegistryEvent, call};
 use keyshares::split::Committee;
+use staking::ShareLayout;
 use test_support::beacon_chain::{Deposit, ETHER, credentials};
 use test_support::seeded::Rng;
 
@@ -50,7 +51,7 @@ impl World {
         let nonce = self.chain.events().iter().filter(is_its).count() as u64 + beyond;
         let chosen = OPERATORS.iter().filter(|(_, one)| ids.contains(&one.id.get()));
         let operators: Vec<_> = chosen.map(|(_, one)| one.clone()).collect();
-        let committee = Committee { owner: account, operators: &operators };
+        let committee = Committee { owner: account, operators: &operators, layout: ShareLayout::Plain };
         let payload = committee.split(&secret(number), nonce, &mut rand::rng()).unwrap().payload;
         Assignment { public_key: payload.public_key.0.to_vec(), shares: payload.shares_data.to_vec() }
     }
