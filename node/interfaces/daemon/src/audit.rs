@@ -58,6 +58,8 @@ pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
     let audit = known.audit.filter(|audit| audit.state.is_withheld())?;
     let open = if known.checkpoint.is_some_and(|basis| basis.finding == registry::Finding::Unread) {
         "nonces, fee recipients and earlier shares rest on the checkpoint"
+    } else if is_proven && known.has_other_rules {
+        "old registrations may be judged by the rules of an earlier version"
     } else if is_proven {
         "no checkpoints are served"
     } else {
@@ -71,6 +73,8 @@ pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
 pub(crate) fn doubt(known: &Completeness, is_idle: bool) -> Option<Reason> {
     let detail = if known.lacks_logs {
         "an execution client's log index lacks contract events"
+    } else if known.lacks_fork_blocks {
+        "the blocks since the fork Glamsterdam were read under other rules, and cannot be read again yet"
     } else if known.doubts_registration {
         "a registration with this operator was skipped, for its owner's mistake or because the execution client left out an earlier log"
     } else {

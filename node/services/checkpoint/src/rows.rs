@@ -106,15 +106,15 @@ pub struct Registration {
     pub standing: Standing,
     /// Its operators, in the order of the event.
     pub operators: Vec<u64>,
-    /// Signature, share keys and encrypted shares. Without the encrypted shares once removed; empty if
-    /// ignored and too long for any committee.
+    /// Signature, share keys, encrypted shares, and from Glamsterdam on their proofs. Only the first two once
+    /// removed; empty if ignored and too long for any committee.
     #[ssz(with = "byte_list")]
     pub shares: Vec<u8>,
 }
 
 impl Registration {
     /// Size limit of `shares`, in bytes.
-    pub const MAX_SHARES: usize = ShareBlob::len_for(13);
+    pub const MAX_SHARES: usize = ShareBlob::proven_len_for(13);
 
     /// Whether it is active or liquidated.
     #[must_use]
@@ -142,7 +142,7 @@ impl Registration {
         let is_committee = COMMITTEE_SIZES.contains(&self.operators.len());
         match self.standing {
             Standing::Active | Standing::Liquidated => {
-                is_committee && self.shares.len() == ShareBlob::len_for(self.operators.len())
+                is_committee && ShareBlob::split(&self.shares, self.operators.len()).is_some()
             }
             Standing::Removed => is_committee && self.shares.len() == self.public_len(),
             Standing::Ignored => self.shares.len() <= Self::MAX_SHARES,

@@ -2,6 +2,7 @@
 
 use store::{Generation, StoreError};
 use types::Address;
+use types::rules::UndatedFork;
 
 use crate::state::ports::ArmFailed;
 
@@ -91,6 +92,9 @@ pub enum RegistryError {
         /// The address.
         contract: Address,
     },
+    /// No registration can be judged without the time of the fork.
+    #[error(transparent)]
+    UndatedFork(#[from] UndatedFork),
     /// The URLs are unusable.
     #[error("`execution.urls`: {0}")]
     Urls(&'static str),
@@ -113,6 +117,7 @@ impl RegistryError {
             | Self::HistoryOlder { .. }
             | Self::OtherChain { .. }
             | Self::NoContract { .. }
+            | Self::UndatedFork(_)
             | Self::Urls(_) => true,
             Self::Arm(_) | Self::Worker => false,
         }

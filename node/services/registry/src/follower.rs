@@ -11,6 +11,7 @@ mod confirm;
 mod crowded;
 mod finality;
 pub(crate) mod handle;
+mod other_rules;
 mod pace;
 pub(crate) mod probe;
 mod receipts;
@@ -37,6 +38,7 @@ use tokio::sync::{broadcast, watch};
 use self::branches::ResyncState;
 use self::checkpoints::Checkpoints;
 use self::choice::ChosenClient;
+use self::other_rules::Rereading;
 use self::pace::Pace;
 use self::tip::TipReader;
 use crate::error::RegistryError;
@@ -45,7 +47,7 @@ use crate::follower::second_reading::Resync;
 use crate::follower::status::{Completeness, Problem, RegistryStatus};
 use crate::keeper::counts::Counter;
 use crate::keeper::fetch;
-use crate::keeper::proofs::{NextNonces, OwnerNonces};
+use crate::keeper::proofs::{NextNonces, Verdicts};
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
 use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::storage::activity::Activity;
@@ -102,6 +104,7 @@ pub struct Follower {
     diverged: BTreeSet<String>,
     lost_since: Option<Instant>,
     second: ResyncState,
+    rereading: Rereading,
     pace: Pace,
     skipped: u64,
     ahead: Option<Prefetched>,
@@ -124,7 +127,7 @@ struct Prefetched {
 /// A range with verified signatures.
 struct VerifiedRange {
     range: Range,
-    nonces: OwnerNonces,
+    verdicts: Verdicts,
 }
 
 impl Follower {
@@ -150,6 +153,7 @@ impl Follower {
             diverged: BTreeSet::new(),
             lost_since: None,
             second: ResyncState::None,
+            rereading: Rereading::new(&timing),
             pace: Pace::fixed(Some(u32::MAX)),
             skipped: 0,
             ahead: None,
@@ -225,6 +229,9 @@ impl Follower {
                 Err(trouble) => return trouble,
             };
             self.read_tip(client);
+            if let Err(trouble) = self.read_again(client).await {
+                return trouble;
+            }
             if self.should_switch_client(client) {
                 self.clients.failed(&name);
                 return FollowError::SwitchClient;
@@ -267,7 +274,8 @@ impl Follower {
     async fn wait(&mut self, client: &Client, heads: &mut Option<Heads>) -> Option<()> {
         // Poll often: a resync may finish before the next block, and a tip read may fail.
         let is_read = self.keeper.as_ref().is_some_and(Keeper::is_proven) || self.is_audit_withheld();
-        let is_settled = is_read && !self.tip.is_behind();
+        let is_settled =
+            is_read && !self.tip.is_behind() && !self.rereading.is_running() && !self.unpublished;
         let pause =
             if heads.is_some() && is_settled { self.timing.poll_with_subscription } else { self.timing.poll };
         let mut next = std::pin::pin!(async {
@@ -347,13 +355,15 @@ impl Follower {
         if !self.live && from.saturating_add(WINDOW) <= target {
             self.report(Problem::Syncing);
         }
-        let (contract, threads, cursor) = (self.setup.rules.contract, self.setup.threads, self.cursor());
+        let rules = Arc::clone(&self.setup.rules);
+        let threads = self.setup.threads;
+        let cursor = self.cursor();
         let nonces = self.keeper.as_ref().ok_or(FollowError::Fatal(RegistryError::Worker))?.next_nonces();
         let unproven = self.last_deferred_block(target);
         let is_at_head = self.live && target.saturating_sub(from) < crowded::BEHIND;
         let busy = if is_at_head { self.busy } else { Duration::ZERO };
         let read = async |after: Option<BlockRef>, from: u64, nonces: NextNonces| {
-            let range = fetch::range(client, contract, after, from..=target, unproven, head).await?;
+            let range = fetch::range(client, &rules, after, from..=target, unproven, head).await?;
             crowded::delay_if_crowded(&range, head, busy).await;
             Ok(verify(range, nonces, threads).await)
         };
@@ -362,7 +372,7 @@ impl Follower {
             None => read(cursor, from, nonces.clone()).await,
         };
         match found {
-            Ok(Some(VerifiedRange { range, nonces: verified })) => {
+            Ok(Some(VerifiedRange { range, verdicts })) => {
                 self.backoff.reset();
                 let after = range.end;
                 let next = after.number.saturating_add(1);
@@ -372,7 +382,7 @@ impl Follower {
                         if next > target { return None } else { read(Some(after), next, nonces).await };
                     Some(Prefetched { after, found })
                 };
-                let (applied, ahead) = tokio::join!(self.apply(client, range, verified), ahead);
+                let (applied, ahead) = tokio::join!(self.apply(client, range, verdicts), ahead);
                 self.ahead = ahead;
                 applied
             }
@@ -395,9 +405,9 @@ impl Follower {
         target.checked_sub(self.timing.proven_first).filter(|_| is_first)
     }
 
-    async fn apply(&mut self, client: &Client, range: Range, nonces: OwnerNonces) -> Result<()> {
+    async fn apply(&mut self, client: &Client, range: Range, verdicts: Verdicts) -> Result<()> {
         self.count_holes(u64::try_from(range.holes).unwrap_or(u64::MAX));
-        let report = self.with_keeper(move |keeper| keeper.apply_verified(&range, &nonces)).await?;
+        let report = self.with_keeper(move |keeper| keeper.apply_verified(&range, &verdicts)).await?;
         self.record_report(&report);
         self.record_success(client);
         for exit in report.exits {
@@ -495,10 +505,12 @@ impl Follower {
         }
         let problem = staleness(client, head, self.timing.stale_after);
         let problem = problem.or_else(|| self.is_from_snapshot().then_some(Problem::FromSnapshot));
+        let recipients = Arc::new(self.keeper.as_ref().map(Keeper::recipients).unwrap_or_default());
         self.senders.status.send_if_modified(|status| {
             let before = status.clone();
             (status.block, status.digest, status.problem) = (block, digest, problem);
             status.block_time = Some(time);
+            status.recipients = recipients;
             *status != before
         });
         self.follow_finality(client).await;
@@ -595,7 +607,7 @@ impl Follower {
 
 /// Verifies signatures on threads; `None` on a panic.
 async fn verify(range: Range, nonces: NextNonces, threads: usize) -> Option<VerifiedRange> {
-    let work = move || VerifiedRange { nonces: OwnerNonces::verify(nonces, &range, threads), range };
+    let work = move || VerifiedRange { verdicts: Verdicts::verify(nonces, &range.blocks, threads), range };
     tokio::task::spawn_blocking(work).await.ok()
 }
 

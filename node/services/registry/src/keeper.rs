@@ -25,9 +25,11 @@ mod commit;
 pub(crate) mod counts;
 pub(crate) mod fetch;
 mod from_checkpoint;
+mod other_rules;
 mod own_shares;
 pub(crate) mod proofs;
 mod range;
+mod recipients;
 mod tuples;
 mod work;
 
@@ -39,12 +41,12 @@ use checkpoint::Archive;
 use contracts_abi::RegistryEvent;
 use execution::BlockRef;
 use store::{Batch, RegistryDb};
-use types::rules::NetworkRules;
+use types::rules::{LayoutSchedule, NetworkRules};
 use types::{PublicKeyBytes, Root};
 
 use self::work::PendingCommit;
 use crate::error::RegistryError;
-use crate::keeper::proofs::{NextNonces, OwnerNonces, SignatureCache};
+use crate::keeper::proofs::{NextNonces, SignatureCache, Verdicts};
 use crate::state::apply::{EventContext, Malformed, Outcome, apply};
 use crate::state::digest::RowsDigest;
 use crate::state::faults;
@@ -58,6 +60,7 @@ use crate::storage::binding;
 use crate::storage::db::{self, LogPlace, UndoBlock};
 use crate::storage::firsts::FirstValidators;
 use crate::storage::origin::{self, Milestone, Origin};
+use crate::storage::reading::Reading;
 
 /// A committee has signed its first attestation within so many epochs of a registration.
 const NEWS_EPOCHS: u64 = 3;
@@ -98,6 +101,7 @@ pub(crate) struct Keeper {
     undo: BTreeMap<u64, Root>,
     skipped: VecDeque<LogPlace>,
     activity: Activity,
+    reading: Reading,
     shares: Shares,
     rows_digest: Option<RowsDigest>,
     /// Whether this is the initial sync, in which owners' requests are outdated.
@@ -131,11 +135,18 @@ impl Keeper {
         let db = RegistryDb::open(&setup.dir)?;
         binding::check(&db, &setup.rules, &setup.own_text)?;
         let cursor = db::load_cursor(&db)?;
+        let activity = Activity::load(&db, cursor)?;
+        let mut reading = Reading::load(&db, cursor, &activity)?;
+        // Without the time of the fork the state can be inspected, but the follower reads nothing.
+        if let Ok(layouts) = setup.rules.layouts() {
+            reading.adopt(layouts.proofs_from, cursor);
+        }
         let mut keeper = Self {
             setup: setup.clone(),
             state: db::load_state(&db)?,
             cursor,
-            activity: Activity::load(&db, cursor)?,
+            activity,
+            reading,
             undo: db::load_undo_index(&db)?,
             skipped: db::load_skipped(&db)?.into(),
             shares: Shares::new(Arc::clone(&setup.armer)),
@@ -250,6 +261,7 @@ impl Keeper {
         // Shares without our operator are left over from an unrecorded removal.
         set.was_removed = set.own_operator.is_none() && (self.was_removed || !self.state.shares.is_empty());
         set.unconfirmed = self.taken.as_ref().map(|taken| taken.odd.clone()).unwrap_or_default();
+        self.hold_disputed(&mut set);
         self.hold_back(&mut set);
         set
     }
@@ -274,24 +286,35 @@ impl Keeper {
 
     /// The nonces of the registrations after the cursor.
     pub(crate) fn next_nonces(&self) -> NextNonces {
-        NextNonces::of(&self.state, &self.verdicts)
+        NextNonces::of(&self.state, self.layouts(), &self.verdicts)
+    }
+
+    fn layouts(&self) -> LayoutSchedule {
+        LayoutSchedule { deployment: self.setup.rules.deployment(), proofs_from: self.reading.proofs_from }
+    }
+
+    fn seconds_of(&self, epochs: u64) -> u64 {
+        let rules = &self.setup.rules;
+        rules.seconds_per_slot.saturating_mul(rules.slots_per_epoch()).saturating_mul(epochs)
     }
 
     /// Applies blocks after the cursor.
     pub(crate) fn apply(&mut self, range: &Range) -> Result<Report> {
-        let nonces = OwnerNonces::verify(self.next_nonces(), range, self.setup.threads);
-        self.apply_verified(range, &nonces)
+        let verdicts = Verdicts::verify(self.next_nonces(), &range.blocks, self.setup.threads);
+        self.apply_verified(range, &verdicts)
     }
 
     /// Applies blocks after the cursor whose signatures were verified before.
-    pub(crate) fn apply_verified(&mut self, range: &Range, nonces: &OwnerNonces) -> Result<Report> {
+    pub(crate) fn apply_verified(&mut self, range: &Range, verdicts: &Verdicts) -> Result<Report> {
         if let Some(cursor) = self.cursor.filter(|cursor| range.end.number <= cursor.number) {
             return Err(KeeperError::NotAfter { end: range.end.number, cursor: cursor.number });
         }
         let may_lack_events = !range.is_proven || self.is_from_snapshot();
-        let mut work = PendingCommit { may_lack_events, ..PendingCommit::default() };
+        let newest_time = self.reading.newest_time.max(Some(range.end_time));
+        let reading = Some(Reading { newest_time, ..self.reading.clone() });
+        let mut work = PendingCommit { may_lack_events, reading, ..PendingCommit::default() };
         self.recompute_share_faults();
-        let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, nonces, &mut work));
+        let applied = range.blocks.iter().try_for_each(|block| self.apply_block(block, verdicts, &mut work));
         let was_proven = self.proven;
         self.proven &= range.is_proven;
         let answer = applied.and_then(|()| self.commit(&mut work, range.end));
@@ -306,17 +329,19 @@ impl Keeper {
     fn apply_block(
         &mut self,
         block: &EventBlock,
-        nonces: &OwnerNonces,
+        verdicts: &Verdicts,
         work: &mut PendingCommit,
     ) -> Result<()> {
         let (first, number, mut position) = (work.changes.len(), block.block.number, 0);
         for at in &block.events {
             let own_text = Arc::clone(&self.setup.own_text);
-            let owner_nonce =
-                |key: &_, signature: &_, owner: &_, nonce| nonces.holds(key, signature, owner, nonce);
             let own_text = (!self.is_from_snapshot()).then_some(&*own_text);
-            let judge =
-                EventContext { own_text, decryptor: &*self.setup.decryptor, owner_nonce: &owner_nonce };
+            let judge = EventContext {
+                own_text,
+                decryptor: &*self.setup.decryptor,
+                layout: self.layouts().at(block.timestamp),
+                verify: &|registration| verdicts.of(registration),
+            };
             let applied = at.event.as_ref().map(|event| apply(&self.state, event, &judge));
             let outcome =
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
@@ -326,6 +351,7 @@ impl Keeper {
                     work.facts.extend(facts.into_iter().map(|fact| (number, fact)));
                 }
                 self.notice_rival(event, outcome, block, work);
+                self.notice_replaced(&done.changes, block, work);
                 self.notice_recipient(event, work);
                 work.record_changes(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
                 if self.is_news(block) {
@@ -398,9 +424,7 @@ impl Keeper {
     /// Whether the committees of a block's registrations may not have signed yet. In the initial sync, which
     /// can take hours, that holds for those whose wait was not over when the node started.
     fn is_news(&self, block: &EventBlock) -> bool {
-        let rules = &self.setup.rules;
-        let wait = rules.seconds_per_slot.saturating_mul(rules.slots_per_epoch()).saturating_mul(NEWS_EPOCHS);
-        !self.first_reading || block.timestamp.saturating_add(wait) > self.opened_at
+        !self.first_reading || block.timestamp.saturating_add(self.seconds_of(NEWS_EPOCHS)) > self.opened_at
     }
 
     /// The fee recipient change for our validators in an event, unless outdated.

@@ -33,6 +33,8 @@
 //!    ([`Tip`]).
 //! 9. If logs are unavailable, a checkpoint that the contract confirms replaces them ([`CheckpointSource`]),
 //!    until a resync has audited it. Meanwhile our shares in it sign only if receipts prove them.
+//! 10. What was read under other rules is read again beside the duties. Only our shares whose registration may
+//!     have the wrong layout wait for that.
 //!
 //! # Deviations from the Go node
 //!
@@ -76,13 +78,14 @@ pub use state::oddities::Oddities;
 pub use state::ports::{
     ArmFailed, Armer, Arming, HistoryVersion, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
 };
+pub use state::recipients::RecipientHistory;
 pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 pub use state::set::{ExitRequest, OwnShare, RecipientChange, ShareProofs, ValidatorSet};
 pub use state::shared_map::SharedMap;
 pub use state::word::UnprovenShares;
 pub use storage::activity::{Action, Activity, Entry, Finalized, RefusalReason, Refused, Repair};
 pub use storage::basis::Basis;
-pub use storage::binding::unbind_history;
+pub use storage::binding::{bind, is_of_retired_contract, unbind_history};
 pub use storage::db::LogPlace;
 pub use storage::moves::Move;
 pub use storage::origin::{Finding, Milestone, Origin};

@@ -16,8 +16,8 @@ use std::path::Path;
 
 use execution::BlockRef;
 use store::{RegistryDb, RegistryTable};
-use types::rules::NetworkRules;
-use types::{Address, Root};
+use types::rules::{Glamsterdam, NetworkRules};
+use types::{Address, Epoch, Root};
 
 use crate::error::RegistryError;
 use crate::keeper::UNDO_BLOCKS;
@@ -25,6 +25,7 @@ use crate::state::State;
 use crate::state::digest::RowsDigest;
 use crate::storage::binding;
 use crate::storage::db;
+use crate::storage::reading::Reading;
 
 pub use compare::{Difference, Differences};
 pub use error::SnapshotError;
@@ -116,6 +117,8 @@ pub struct Snapshot {
     /// The block's hash; `None` for an earlier block without events: a data directory does not keep its hash.
     pub block_hash: Option<Root>,
     state: State,
+    /// How a data directory was read, if it says so.
+    reading: Option<Reading>,
 }
 
 impl Snapshot {
@@ -135,12 +138,24 @@ impl Snapshot {
             let change = db::undo_change(&state, row)?;
             state.apply_change(&change);
         }
-        Ok(Self::new(of, block, block_hash, state))
+        let reading = db::load_cursor(db)?.map(|cursor| Reading::stored(db, cursor)).transpose()?.flatten();
+        Ok(Self { reading, ..Self::new(of, block, block_hash, state) })
     }
 
     fn new(of: RegistryName, block: u64, block_hash: Option<Root>, mut state: State) -> Self {
         state.shares = Default::default();
-        Self { of, block, block_hash, state }
+        Self { of, block, block_hash, state, reading: None }
+    }
+
+    /// The rules with which to read the chain for a comparison: the node has its beacon nodes' time of the fork,
+    /// which may differ from the built-in one. They are fit for nothing else.
+    #[must_use]
+    pub fn rules_for_comparison(&self, mut rules: NetworkRules) -> NetworkRules {
+        if let Some(reading) = &self.reading {
+            rules.glamsterdam = reading.proofs_from.map_or(Glamsterdam::Never, |_| Glamsterdam::At(Epoch(0)));
+            rules.genesis_time = reading.proofs_from;
+        }
+        rules
     }
 
     /// State digest, equal on every honest node.

@@ -10,8 +10,10 @@ pub(crate) mod nobody;
 pub(crate) mod oddities;
 pub(crate) mod ports;
 pub(crate) mod receipts;
+pub(crate) mod recipients;
 pub(crate) mod rows;
 pub(crate) mod set;
+pub(crate) mod share_keys;
 pub(crate) mod shared_map;
 pub(crate) mod shares;
 pub(crate) mod word;
@@ -22,7 +24,8 @@ use std::sync::Arc;
 
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
-use crate::state::rows::{OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
+use crate::state::share_keys::ShareKeyCounts;
 use crate::state::shared_map::SharedMap;
 
 /// Operators, validators, our shares and owners at one block.
@@ -34,6 +37,7 @@ pub(crate) struct State {
     pub owners: Arc<BTreeMap<Address, OwnerRow>>,
     by_text: HashMap<Vec<u8>, OperatorId>,
     clusters: HashMap<Root, BTreeSet<PublicKeyBytes>>,
+    share_keys: ShareKeyCounts,
 }
 
 /// One row before and after.
@@ -97,6 +101,11 @@ impl State {
         self.owners.get(owner).map_or(0, |row| row.next_nonce)
     }
 
+    /// Whether a stored validator has this operator with this share key.
+    pub(crate) fn has_share_key(&self, member: &Member) -> bool {
+        self.share_keys.may_have(member) && self.validators.values().any(|row| row.committee.contains(member))
+    }
+
     /// Keys of the validators of a cluster.
     pub(crate) fn cluster(&self, id: &Root) -> impl Iterator<Item = &PublicKeyBytes> {
         self.clusters.get(id).into_iter().flatten()
@@ -130,9 +139,11 @@ impl State {
             Change::Validator(changed) => {
                 if let Some(row) = self.validators.get(&changed.key) {
                     remove_from_cluster(&mut self.clusters, cluster_of_row(row), &changed.key);
+                    self.share_keys.remove(row);
                 }
                 if let Some(row) = &changed.after {
                     self.clusters.entry(cluster_of_row(row)).or_default().insert(changed.key);
+                    self.share_keys.add(row);
                 }
                 match &changed.after {
                     Some(row) => self.validators.insert(changed.key, Arc::clone(row)),

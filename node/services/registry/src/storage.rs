@@ -7,3 +7,4 @@ pub(crate) mod db;
 pub(crate) mod firsts;
 pub(crate) mod moves;
 pub(crate) mod origin;
+pub(crate) mod reading;

@@ -4,9 +4,11 @@
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use types::{Address, PublicKeyBytes, Root, SignatureBytes};
+use keyshares::Registration;
+use types::rules::ShareLayout;
+use types::{Address, Root};
 
-use crate::state::apply::{EventContext, apply};
+use crate::state::apply::{EventContext, Malformed, apply};
 use crate::state::digest::RowsDigest;
 use crate::state::nobody::Nobody;
 use crate::state::rows::ValidatorRow;
@@ -27,13 +29,14 @@ impl Replay {
         Self { state: State::default(), own_text, applied: Vec::new() }
     }
 
-    /// Applies an event; `owner_nonce` verifies the signature of a registration.
+    /// Applies an event; `verify` stands for the cryptographic checks of a registration.
     pub fn apply(
         &mut self,
         event: &RegistryEvent,
-        owner_nonce: &dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
+        layout: ShareLayout,
+        verify: &dyn Fn(&Registration<'_>) -> Result<(), Malformed>,
     ) {
-        let judge = EventContext { own_text: self.own_text.as_deref(), decryptor: &Nobody, owner_nonce };
+        let judge = EventContext { own_text: self.own_text.as_deref(), decryptor: &Nobody, layout, verify };
         let changes = apply(&self.state, event, &judge).changes;
         changes.iter().for_each(|change| self.state.apply_change(change));
         self.applied.push(changes);

@@ -25,8 +25,8 @@ use alloy_primitives::U256;
 use contracts_abi::call::{operator, validator};
 use contracts_abi::{Call, Cluster, ClusterRef, Generation, RegistryEvent};
 use crypto::bls::SecretKey;
-use crypto::owner_nonce;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
+use crypto::{owner_nonce, shamir};
 use registry::{
     ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, Registry, RegistryConfig, SharePlace, ShareToArm,
     Timing,
@@ -106,15 +106,9 @@ impl Cluster4 {
 
     /// A validator signed for `nonce`, its shares sealed with the operators' real keys.
     fn assignment(&self, number: u8, nonce: u64) -> validator::Assignment {
-        let secret = |bytes: [u8; 32]| SecretKey::from_be_bytes(&bytes).unwrap();
-        let key = secret([number; 32]);
-        let shares: Vec<SecretKey> = FOUR
-            .map(|id| {
-                let mut bytes = [number; 32];
-                bytes[31] = u8::try_from(id).unwrap();
-                secret(bytes)
-            })
-            .into();
+        let key = SecretKey::from_be_bytes(&[number; 32]).unwrap();
+        let shares = shamir::split(&key, &FOUR.map(types::OperatorId), 3, &mut rand::rng()).unwrap();
+        let shares: Vec<SecretKey> = shares.into_iter().map(|share| share.secret).collect();
         let mut data = owner_nonce::sign(&key, &self.owner, nonce).0.to_vec();
         shares.iter().for_each(|share| data.extend(share.public_key().to_bytes().0));
         for (key, share) in self.keys.iter().zip(&shares) {

@@ -174,7 +174,9 @@ impl<'a> Wiring<'a> {
         remote: Option<Arc<dyn RemoteSigner>>,
         signing: Option<&Signing>,
     ) -> anyhow::Result<(Registry, Follower)> {
-        let Setup { config, rules, public_key, operator_key, .. } = self.setup;
+        let Setup { config, public_key, operator_key, .. } = self.setup;
+        // With the beacon nodes' time of the fork.
+        let rules = &Arc::clone(&self.chain().network);
         let decryptor: Arc<dyn ShareOpener> = match (remote, operator_key.clone()) {
             (Some(signer), _) => signer,
             (None, Some(key)) => key,
@@ -234,7 +236,7 @@ impl<'a> Wiring<'a> {
     pub(super) async fn start_network(&mut self, exporter: Option<Exporter>) -> anyhow::Result<P2p> {
         let config = self.setup.network(self.setup.rules.fork_at(self.clock.slot()))?;
         let stranger = self.setup.stranger(&config);
-        let (network, events) = Network::start(config, Arc::clone(&self.setup.rules)).await?;
+        let (network, events) = Network::start(config, Arc::clone(&self.clock.rules().network)).await?;
         tracing::info!(target: LOG_TARGET, peer_id = %network.peer_id(), enr = network.local_enr(), "listening for P2P connections");
         if let Some(exporter) = exporter {
             let service_name = self.setup.config.traces.service_name.clone();

@@ -7,6 +7,7 @@ use execution::{Client, Header};
 use tokio::task::JoinSet;
 
 use super::audit::ResyncTask;
+use super::other_rules::Rereading;
 use super::{FollowError, Follower, Result, connection_error, read_error, staleness};
 use crate::error::RegistryError;
 use crate::follower::second_reading::{Resync, ResyncError};
@@ -193,6 +194,8 @@ impl Follower {
                 "registry restored from a snapshot: verifying it against the contract's history; duties start afterwards"
             } else if self.keeper.as_ref().is_some_and(Keeper::is_from_checkpoint) {
                 "auditing the checkpoint against the contract's history; duties continue"
+            } else if self.has_other_rules() {
+                "the registry was read under other rules: reading the contract's history again; duties continue"
             } else if self.keeper.as_ref().is_some_and(Keeper::is_proven) {
                 "resyncing the contract's history to serve checkpoints; duties continue"
             } else {
@@ -275,6 +278,8 @@ impl Follower {
                 Ok(changed)
             })
             .await?;
+        self.rereading = Rereading::new(&self.timing);
+        self.publish_rules();
         self.record_success(client);
         self.publish_no_audit();
         self.publish_origin(was_from_snapshot);
@@ -323,18 +328,13 @@ fn log_difference(difference: &Difference, is_same_chain: bool) {
     } else if difference.is_none() {
         tracing::info!("registry history is complete: every block was verified against its header");
     } else {
-        let Difference { added, removed, changed, operators, shares, owners } = difference;
+        let Difference { operators, shares, owners, .. } = difference;
         tracing::warn!(
             operators,
             shares,
             owners,
-            "registry repaired: an execution client or a checkpoint had omitted events"
+            "registry repaired: an execution client or a checkpoint had omitted events, or they were read under other rules"
         );
-        for (validators, what) in [(added, "was missing"), (removed, "was removed"), (changed, "has changed")]
-        {
-            for validator in validators {
-                tracing::warn!(name: common::NEVER_FOLDED, %validator, "registry repair: a validator {what}");
-            }
-        }
+        difference.log_validators();
     }
 }

@@ -19,13 +19,14 @@ use types::{OperatorId, Root};
 
 use super::branches::ResyncState;
 use super::confirm::{ConfirmError, Contract};
+use super::other_rules::Rereading;
 use super::receipts::{BackgroundSearch, SearchOutcome};
 use super::{FollowError, Follower, Result, read_error};
 use crate::error::RegistryError;
 use crate::follower::handle::Timing;
 use crate::follower::status::Problem;
 use crate::keeper::book::{ExpectedState, Mismatch};
-use crate::keeper::candidate::Candidate;
+use crate::keeper::candidate::{Candidate, Witness};
 use crate::keeper::{Confirmed, Keeper, archiving, fetch};
 use crate::state::word::UnprovenShares;
 use crate::storage::basis::CheckpointRecord;
@@ -152,11 +153,12 @@ impl Follower {
     /// Whether a resync is needed, to verify the registry or to fill the archive.
     pub(super) fn needs_resync(&self) -> bool {
         let lacks_archive = |keeper: &Keeper| keeper.cursor().is_some() && !keeper.archive.is_whole();
-        self.keeper.as_ref().is_some_and(|keeper| {
-            !keeper.is_proven()
-                || keeper.is_from_checkpoint()
-                || self.checkpoints.readings_left > 0 && lacks_archive(keeper)
-        })
+        self.has_other_rules()
+            || self.keeper.as_ref().is_some_and(|keeper| {
+                !keeper.is_proven()
+                    || keeper.is_from_checkpoint()
+                    || self.checkpoints.readings_left > 0 && lacks_archive(keeper)
+            })
     }
 
     /// Before reading blocks, loads a checkpoint if there is no state to continue from. Without one, logs are
@@ -266,6 +268,7 @@ impl Follower {
         self.senders.status.send_modify(|status| (status.block_time, status.digest) = (None, None));
         self.senders.completeness.send_modify(|known| known.proven = None);
         (self.live, self.ahead, self.confirmed, self.second) = (false, None, None, ResyncState::None);
+        self.rereading = Rereading::new(&self.timing);
         let path = file.to_owned();
         let taken = self.with_keeper(move |keeper| keeper.take_checkpoint(confirmed, taken, &path));
         let (report, difference) = taken.await.map_err(LoadError::Other)?;
@@ -331,6 +334,7 @@ impl Follower {
                 block.number
             ))));
         }
+        self.check_layouts(client, &candidate, header.timestamp(), &head).await?;
         let (last, registered) = self.read_after(client, block, head, &mut book).await?;
         let contract = Contract { client, address: self.setup.rules.contract, block: last.number };
         let confirmed = async {
@@ -362,6 +366,36 @@ impl Follower {
         }
     }
 
+    /// Refuses a checkpoint whose writer had another time of the fork, where that has made a difference. `time`
+    /// is that of its block.
+    async fn check_layouts(
+        &self,
+        client: &Client,
+        candidate: &Candidate,
+        time: u64,
+        head: &Header,
+    ) -> Result<(), LoadError> {
+        let fork = self.keeper.as_ref().and_then(|keeper| keeper.reading().proofs_from);
+        for Witness { block, is_after_fork } in candidate.witnesses() {
+            let is_after = match fork.filter(|fork| *fork <= time) {
+                None => Some(false),
+                Some(fork) => {
+                    let header = reading::old_header(client, block, head).await;
+                    let header = header.map_err(|error| LoadError::of_reading(client, &error.into()))?;
+                    // Without the header no share of that block is proven, and the audit decides.
+                    header.map(|header| header.timestamp() >= fork)
+                }
+            };
+            if is_after == Some(!is_after_fork) {
+                return Err(LoadError::Refused(Mismatch(format!(
+                    "it was written under other rules of the fork Glamsterdam, as a registration in block {block} shows: take one \
+                     from an up-to-date node"
+                ))));
+            }
+        }
+        Ok(())
+    }
+
     /// Advances `book` to a block whose state the client has. Returns that block, and block and id of the
     /// first operator added with our key.
     async fn read_after(
@@ -375,10 +409,10 @@ impl Follower {
         while last.number < head.number().saturating_sub(rules.follow_distance) {
             let numbers = last.number.saturating_add(1)..=head.number().saturating_sub(rules.follow_distance);
             let (target, read) =
-                (*numbers.end(), fetch::range(client, rules.contract, Some(last), numbers, None, &head));
+                (*numbers.end(), fetch::range(client, rules, Some(last), numbers, None, &head));
             let range = read.await.map_err(|error| LoadError::of_reading(client, &error))?;
             for block in &range.blocks {
-                for event in block.events.iter().filter_map(|at| at.event.as_ref()) {
+                for event in block.decoded() {
                     book.follow(event).map_err(LoadError::Refused)?;
                     if let RegistryEvent::OperatorAdded { operator_id, public_key, .. } = event
                         && **public_key == *self.setup.own_text
@@ -429,7 +463,7 @@ impl Follower {
             }
             Finding::OtherBlock | Finding::OtherState => {
                 let finding = basis.finding.name();
-                tracing::error!(block, %digest, finding, "checkpoint audit failed: wrong checkpoint replaced; do not trust its sources again");
+                tracing::error!(block, %digest, finding, "checkpoint audit failed: wrong checkpoint replaced; do not trust its sources again, unless a version from before the fork Glamsterdam wrote it");
             }
         }
     }

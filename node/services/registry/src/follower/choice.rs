@@ -39,6 +39,7 @@ impl Follower {
     /// On a chain with few blocks all heads are old most of the time, so among those with a problem the
     /// newest head wins.
     pub(super) async fn connect(&mut self) -> Result<ChosenClient> {
+        self.setup.rules.layouts().map_err(|error| FollowError::Fatal(error.into()))?;
         let mut worst = Problem::Starting;
         let (mut second_best, mut last_resort) = (None::<(Arc<Client>, u64)>, None);
         let mut unfit = Vec::new();

@@ -1,7 +1,7 @@
 //! A resync: a second reading of the contract's history, beside the live state.
 //!
-//! It is needed for a history that was not verified against the headers, a reorg too deep to undo, and a
-//! registry restored from a snapshot ([`crate::storage::origin`]). In each case the live state and its duties
+//! It is needed for a history that was not verified against the headers, or read under other rules, a reorg too
+//! deep to undo, and a registry restored from a snapshot ([`crate::storage::origin`]). In each case the live state and its duties
 //! continue, while the history is read from its first block into a separate database (directory
 //! `registry.check`); one commit then adopts the result ([`Keeper::change_over`]). A resync resumes after a
 //! restart. [`super::audit`] runs it, and [`super::survey`] may reduce the receipts it needs.
@@ -125,7 +125,10 @@ impl Resync {
         let setup = KeeperSetup { dir: dir(&setup.dir), armer, threads, ..setup.clone() };
         let (keeper, plan) = match (Keeper::open(&setup), Plan::load(&setup.dir)) {
             (Ok(keeper), Ok(plan))
-                if keeper.knows_firsts() && (keeper.is_proven() || proven_last.is_some()) =>
+                if keeper.knows_firsts()
+                    && keeper.reading().is_exact
+                    && keeper.reading().disputed.is_none()
+                    && (keeper.is_proven() || proven_last.is_some()) =>
             {
                 (keeper, plan)
             }
@@ -305,7 +308,7 @@ impl Resync {
                 )
                 .await
             }
-            None => fetch::range(client, contract, cursor, first..=last, unproven, head).await,
+            None => fetch::range(client, &self.setup.rules, cursor, first..=last, unproven, head).await,
         };
         let range = match found {
             Ok(range) => range,

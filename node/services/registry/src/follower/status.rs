@@ -8,6 +8,7 @@ use execution::reading::Cost;
 use execution::{BlockRef, Syncing};
 use types::{Address, PublicKeyBytes, Root};
 
+use crate::state::recipients::RecipientHistory;
 use crate::storage::basis::Basis;
 use crate::storage::moves::Move;
 use crate::storage::origin::Origin;
@@ -113,6 +114,10 @@ pub struct Completeness {
     /// A registration that names our operator was skipped for its nonce or an unknown operator, and it is not
     /// proven yet that no log is missing.
     pub doubts_registration: bool,
+    /// The history was read under other rules, and only a resync can show all that today's make of it.
+    pub has_other_rules: bool,
+    /// Blocks that were read under another time of the fork Glamsterdam cannot be read again.
+    pub lacks_fork_blocks: bool,
 }
 
 types::named_enum! {
@@ -184,6 +189,8 @@ pub struct RegistryStatus {
     /// Timestamp of `block`, in Unix seconds; later contract events are unknown. `None` until this process
     /// has synced to the head.
     pub block_time: Option<u64>,
+    /// The fee recipients up to `block`; see [`Self::fee_recipient_at`].
+    pub recipients: Arc<RecipientHistory>,
     /// Consecutive blocks read after `block`; `None` if none were.
     pub tip: Option<Arc<Tip>>,
     /// The number of the tip's last block.
@@ -208,6 +215,13 @@ pub struct RegistryStatus {
 impl RegistryStatus {
     pub(crate) fn starting(block: Option<BlockRef>, digest: Option<Root>) -> Self {
         Self { block, digest, problem: Some(Problem::Starting), ..Self::default() }
+    }
+
+    /// The recipient of the owner's last event in a block at or before this Unix time, or else the owner. `None`
+    /// until a later block is applied, and if it is not known.
+    #[must_use]
+    pub fn fee_recipient_at(&self, owner: Address, cutoff_secs: u64) -> Option<Address> {
+        self.recipients.at(owner, cutoff_secs).filter(|_| self.block_time > Some(cutoff_secs))
     }
 
     /// True when the registry follows the head.

@@ -167,8 +167,7 @@ impl Survey {
             let first = self.cursor.map_or(rules.deploy_block, |cursor| cursor.number.saturating_add(1));
             let indexed = Some(self.narrow_until);
             let range =
-                fetch::range(client, rules.contract, self.cursor, first..=target.max(first), indexed, &head)
-                    .await?;
+                fetch::range(client, rules, self.cursor, first..=target.max(first), indexed, &head).await?;
             self.follow(&range).map_err(SurveyError::Doubt)?;
             if range.end.number < target {
                 head = client.head().await?;

@@ -6,12 +6,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use checkpoint::{CheckpointError, Head, Reader, Registration, Row, Standing};
-use crypto::owner_nonce;
 use keyshares::ShareBlob;
-use types::rules::NetworkRules;
+use types::rules::{Deployment, NetworkRules, ShareLayout};
 use types::{Address, COMMITTEE_SIZES, OperatorId, PublicKeyBytes, Root};
 
 use super::book::{ExpectedCluster, ExpectedState, Mismatch};
+use crate::state::apply::Malformed;
 use crate::state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::{Change, Changed, State};
 
@@ -33,6 +33,34 @@ pub(crate) struct Candidate {
     pub(super) own_ignored: Vec<Registration>,
     /// Key and owner of the registrations that nodes ignore.
     pub(super) ignored: Vec<(PublicKeyBytes, Address)>,
+    /// The block of the last accepted registration without proofs.
+    last_plain: Option<u64>,
+    /// The block of the first accepted registration with proofs.
+    first_proven: Option<u64>,
+    /// Block and key of the ignored registrations whose proofs verify.
+    ignored_proven: Vec<(u64, PublicKeyBytes)>,
+}
+
+/// A block whose registration shows on which side of Glamsterdam the checkpoint's writer saw it.
+pub(crate) struct Witness {
+    pub block: u64,
+    pub is_after_fork: bool,
+}
+
+fn has_proofs(row: &Registration) -> bool {
+    ShareBlob::split(&row.shares, row.operators.len()).is_some_and(|blob| blob.has_proofs())
+}
+
+/// A row as the registration that it claims to be, in the layout that it has.
+fn claimed(row: &Registration, deployment: Deployment) -> keyshares::Registration<'_> {
+    keyshares::Registration {
+        owner: row.owner,
+        nonce: row.nonce.into(),
+        operator_ids: &row.operators,
+        public_key: &row.key.0,
+        shares: &row.shares,
+        layout: if has_proofs(row) { ShareLayout::Proven(deployment) } else { ShareLayout::Plain },
+    }
 }
 
 impl Candidate {
@@ -50,16 +78,73 @@ impl Candidate {
         if head.digest != digest {
             return Err(Mismatch(format!("its digest is {}, expected {digest}", head.digest)));
         }
-        let (state, own, own_ignored, ignored) = Default::default();
-        let (mut candidate, mut book) = (
-            Self { head, state, own_operator: None, own, own_ignored, ignored },
-            ExpectedState::of_operator(own_text),
-        );
+        let mut candidate = Self {
+            head,
+            state: State::default(),
+            own_operator: None,
+            own: Vec::new(),
+            own_ignored: Vec::new(),
+            ignored: Vec::new(),
+            last_plain: None,
+            first_proven: None,
+            ignored_proven: Vec::new(),
+        };
+        let mut book = ExpectedState::of_operator(own_text);
         for row in Reader::new(open()?)? {
             candidate.add(row?, own_text, &mut book)?;
         }
         candidate.own.sort_by_key(|row| (row.block, row.position));
+        candidate.verify_own()?;
         Ok((candidate, book))
+    }
+
+    const fn deployment(&self) -> Deployment {
+        Deployment { chain_id: self.head.chain_id, contract: self.head.contract }
+    }
+
+    fn verify_own(&self) -> Result<(), Mismatch> {
+        let rows: Vec<_> = self.own.iter().filter(|row| row.is_accepted()).collect();
+        let claims: Vec<_> = rows.iter().map(|row| claimed(row, self.deployment())).collect();
+        for (Registration { key, .. }, verdict) in
+            rows.into_iter().zip(keyshares::Registration::verify_many(&claims))
+        {
+            match verdict {
+                // Older versions accepted such share keys. That share does not sign.
+                Ok(()) | Err(Malformed::ShareKeys) => {}
+                Err(Malformed::Signature) => {
+                    return Err(Mismatch(format!(
+                        "validator {key} has no valid signature for its owner and nonce"
+                    )));
+                }
+                Err(why) => return Err(Mismatch(format!("validator {key} is invalid: {why}"))),
+            }
+        }
+        Ok(())
+    }
+
+    /// The blocks that tell whether its writer had our time of the fork.
+    pub(crate) fn witnesses(&self) -> impl Iterator<Item = Witness> + use<> {
+        // A valid registration can be ignored for other reasons, so it counts only if none with proofs is accepted.
+        let ignored = self.ignored_proven.iter().filter(|(_, key)| !self.state.validators.contains_key(key));
+        let last_ignored = ignored.map(|(block, _)| *block).max().filter(|_| self.first_proven.is_none());
+        let before = self.last_plain.max(last_ignored).map(|block| Witness { block, is_after_fork: false });
+        before.into_iter().chain(self.first_proven.map(|block| Witness { block, is_after_fork: true }))
+    }
+
+    fn note_layout(&mut self, row: &Registration) {
+        let is_known = |id: &u64| self.state.operators.contains_key(&OperatorId(*id));
+        match (row.is_accepted(), has_proofs(row)) {
+            (true, false) => self.last_plain = self.last_plain.max(Some(row.block)),
+            (true, true) => self.first_proven = Some(row.block.min(self.first_proven.unwrap_or(u64::MAX))),
+            (false, true)
+                if self.first_proven.is_none()
+                    && row.operators.iter().all(is_known)
+                    && claimed(row, self.deployment()).verify().is_ok() =>
+            {
+                self.ignored_proven.push((row.block, row.key));
+            }
+            (false, _) => {}
+        }
     }
 
     fn add(&mut self, row: Row, own_text: &[u8], book: &mut ExpectedState) -> Result<(), Mismatch> {
@@ -86,6 +171,7 @@ impl Candidate {
             }
             Row::Registration(row) => {
                 let key = row.key;
+                self.note_layout(&row);
                 self.register(row, book).map_err(|what| Mismatch(format!("validator {key} {what}")))?;
             }
         }
@@ -120,12 +206,6 @@ impl Candidate {
         if row.is_accepted() {
             if self.state.validators.contains_key(&key) {
                 return Err("has two owners");
-            }
-            let blob = ShareBlob::split(&row.shares, row.operators.len());
-            let is_signed =
-                |blob: ShareBlob<'_>| owner_nonce::verify(&key, &blob.signature, &owner, row.nonce.into());
-            if is_own && !blob.is_some_and(is_signed) {
-                return Err("has no valid signature for its owner and nonce");
             }
             // Its operators existed when nodes accepted it.
             row.operators.iter().for_each(|id| _ = book.operators.entry(*id).or_insert(None));

@@ -52,6 +52,17 @@ impl Difference {
         *self == Self::default()
     }
 
+    /// Names each validator that a repair has changed.
+    pub(crate) fn log_validators(&self) {
+        let Self { added, removed, changed, .. } = self;
+        for (validators, what) in [(added, "was missing"), (removed, "was removed"), (changed, "has changed")]
+        {
+            for validator in validators {
+                tracing::warn!(name: common::NEVER_FOLDED, %validator, "registry repair: a validator {what}");
+            }
+        }
+    }
+
     /// The repair event for subscribers, if any.
     pub(super) fn repair(&self, at: BlockRef) -> Option<Repair> {
         (!self.is_none()).then(|| Repair {
@@ -76,6 +87,7 @@ impl Keeper {
             changes,
             removal,
             origin,
+            reading: Some(other.keeper.reading.clone()),
             returned: other.since,
             again: other.again,
             ..PendingCommit::default()

@@ -26,15 +26,21 @@ impl Keeper {
         self.update_proven_shares(work)?;
         self.disable_foreign_shares(work)?;
         work.taken = self.checkpoint_record_at(work, end);
-        work.report.changed = !work.changes.is_empty() || work.taken.is_some();
+        let reading = self.reading_at(work, end);
+        let is_settled = reading.disputed != self.reading.disputed;
+        work.report.changed = !work.changes.is_empty() || work.taken.is_some() || is_settled;
+        let reading_before = std::mem::replace(&mut self.reading, reading);
         let taken_before = work.taken.clone().map(|taken| self.taken.replace(taken));
         let ours = if work.report.changed { self.places() } else { self.shares.ours().clone() };
         let answer = self.write(&ours, work, end);
         if answer.is_ok() {
             self.update_memory(work, end);
             self.shares.settle(ours);
-        } else if let Some(taken) = taken_before {
-            self.taken = taken;
+        } else {
+            self.reading = reading_before;
+            if let Some(taken) = taken_before {
+                self.taken = taken;
+            }
         }
         self.shares.disarm_stale();
         answer
@@ -84,6 +90,7 @@ impl Keeper {
         let mut activity = work.activity.take().unwrap_or_else(|| self.activity.clone());
         activity.move_to(end.number, std::mem::take(&mut work.entries));
         activity.put(&self.activity, &mut batch)?;
+        self.reading.put(end, &mut batch)?;
         work.taken.iter().try_for_each(|taken| taken.put(&mut batch))?;
         let has_new_firsts = self.cursor.is_none() || !work.given.is_empty();
         self.firsts.iter().filter(|_| has_new_firsts).try_for_each(|firsts| firsts.put(&mut batch))?;

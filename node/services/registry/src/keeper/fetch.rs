@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use execution::BlockRef;
 use execution::reading::{self, Found, FoundBlock, ReadError, WINDOW};
 use execution::{Client, Header, Query, RawLog};
-use types::Address;
+use types::rules::NetworkRules;
 
 use crate::keeper::{EventAt, EventBlock, Range};
 
@@ -14,17 +14,22 @@ use crate::keeper::{EventAt, EventBlock, Range};
 /// proof that nothing is missing.
 pub(crate) async fn range(
     client: &Client,
-    contract: Address,
+    rules: &NetworkRules,
     parent: Option<BlockRef>,
     numbers: RangeInclusive<u64>,
     unproven: Option<u64>,
     head: &Header,
 ) -> Result<Range, ReadError> {
-    let (query, (first, last)) = (Query::all(contract), numbers.into_inner());
+    let (query, (first, last)) = (Query::all(rules.contract), numbers.into_inner());
     let unproven = unproven.filter(|unproven| first <= *unproven);
     let found = match unproven {
         Some(unproven) => {
-            reading::read_index(client, &query, parent, first..=last.min(unproven), head).await?
+            let mut found =
+                reading::read_index(client, &query, parent, first..=last.min(unproven), head).await?;
+            if let Some(fork) = rules.layouts().ok().and_then(|layouts| layouts.proofs_from) {
+                date_around_fork(client, &mut found.blocks, fork, head).await?;
+            }
+            found
         }
         None => {
             let last = last.min(first.saturating_add(WINDOW.saturating_sub(1)));
@@ -32,6 +37,37 @@ pub(crate) async fn range(
         }
     };
     Ok(decode_range(client, found, last, unproven.is_none()))
+}
+
+/// The index gives only an upper limit for the times of blocks. Lowers it for those that are before `fork`.
+async fn date_around_fork(
+    client: &Client,
+    blocks: &mut [FoundBlock],
+    fork: u64,
+    head: &Header,
+) -> Result<(), ReadError> {
+    let mut open = blocks.partition_point(|found| found.timestamp < fork)..blocks.len();
+    // Mostly the first is after the fork, and then all are.
+    let mut middle = open.start;
+    while !open.is_empty() {
+        let block = blocks[middle].block;
+        let header = reading::old_header(client, block.number, head).await?;
+        let header = header.ok_or(ReadError::Pruned(block.number))?;
+        if header.hash != block.hash {
+            return Err(ReadError::Inconsistent(format!(
+                "a log of block {} has hash {}",
+                block.number, block.hash
+            )));
+        }
+        if header.timestamp() < fork {
+            blocks[open.start..=middle].iter_mut().for_each(|found| found.timestamp = header.timestamp());
+            open.start = middle + 1;
+        } else {
+            open.end = middle;
+        }
+        middle = open.start.midpoint(open.end);
+    }
+    Ok(())
 }
 
 /// Reads a range, proving only the `needed` logs. It counts as proven: the caller must prove the other logs.
@@ -55,7 +91,13 @@ fn decode_range(client: &Client, found: Found, last: u64, is_proven: bool) -> Ra
         tracing::info!(client = %found.client, block, last, is_proven, "syncing registry history");
     }
     let blocks = found.blocks.into_iter().map(|found| decode_block(&found)).collect();
-    Range { blocks, end: found.end.block(), is_proven, holes: found.holes.len() }
+    Range {
+        blocks,
+        end: found.end.block(),
+        end_time: found.end.timestamp(),
+        is_proven,
+        holes: found.holes.len(),
+    }
 }
 
 /// Decodes the logs of a block, leaving out any that are not known contract events.

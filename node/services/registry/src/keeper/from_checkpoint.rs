@@ -21,6 +21,7 @@ use crate::state::faults::{self, ShareFault};
 use crate::state::oddities::Oddities;
 use crate::state::ports::SharePlace;
 use crate::state::receipts::{NO_VALIDATOR, Receipts, Search};
+use crate::state::recipients::RecentChanges;
 use crate::state::rows::ShareRow;
 use crate::state::word::{UnprovenShares, Word};
 use crate::state::{Change, Changed};
@@ -28,6 +29,7 @@ use crate::storage::activity::Activity;
 use crate::storage::basis::{Basis, CheckpointRecord};
 use crate::storage::db::UndoBlock;
 use crate::storage::origin::Finding;
+use crate::storage::reading::Reading;
 
 /// A checkpoint that passed all checks against the chain.
 pub(crate) struct Confirmed {
@@ -109,6 +111,13 @@ impl Keeper {
         let mut work =
             PendingCommit { has_own_archive: true, taken: Some(taken), ..PendingCommit::default() };
         self.open_shares(&mut candidate, &mut work)?;
+        // A file does not say which checks its writer made.
+        work.reading = Some(Reading {
+            proofs_from: self.reading.proofs_from,
+            newest_time: Some(time),
+            recipients: RecentChanges::since(time, Vec::new()),
+            ..Reading::default()
+        });
 
         // Rearm all shares, even earlier ones: other operators may have had them until that block.
         work.returned = candidate.state.shares.keys().map(|validator| (*validator, time)).collect();

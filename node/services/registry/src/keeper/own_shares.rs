@@ -31,7 +31,7 @@ pub(super) fn unproven_recipients(
 
 impl Keeper {
     /// The checkpoint, until it has been audited.
-    fn unaudited_checkpoint(&self) -> Option<&CheckpointRecord> {
+    pub(super) fn unaudited_checkpoint(&self) -> Option<&CheckpointRecord> {
         self.taken.as_ref().filter(|taken| taken.word().is_some())
     }
 

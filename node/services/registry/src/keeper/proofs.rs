@@ -1,8 +1,8 @@
-//! Owner-nonce signatures of a range of blocks, verified together (about half the cost of one by one).
+//! The signatures, share keys and proofs of a range's registrations, verified together.
 //!
 //! The nonce that a registration is checked against does not depend on whether earlier ones were accepted:
 //! every decodable registration of an owner uses up one. So a range's nonces are known before it or the
-//! preceding blocks are applied, and its signatures are verified while those blocks are written.
+//! preceding blocks are applied, and its registrations are verified while those blocks are written.
 //!
 //! A resync reuses the first sync's results ([`SignatureCache`]).
 
@@ -10,51 +10,56 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use crypto::bls::{self, PublicKey, Signature, SignedBy};
-use crypto::owner_nonce;
-use keyshares::SHARES_PREFIX_LEN;
+use keyshares::Registration;
 use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
-use types::{Address, PublicKeyBytes, Root, SignatureBytes};
+use types::Address;
+use types::rules::{LayoutSchedule, ShareLayout};
 
-use crate::keeper::Range;
+use crate::keeper::{EventBlock, Range};
 use crate::state::State;
+use crate::state::apply::Malformed;
 use crate::state::rows::OwnerRow;
 
-/// Least signatures per thread.
+/// Least registrations per thread.
 const MIN_PER_THREAD: usize = 16;
 /// Size limit of the signature cache (17 MiB). The rest are verified again.
 const MAX_CACHED: usize = 450_000;
 
-/// A registration's validator key, signature, owner and nonce.
-type SignedFields = (PublicKeyBytes, SignatureBytes, Address, u16);
+/// A hash of all that a verdict depends on, within one deployment.
+type Fingerprint = [u8; 32];
+type Verdict = Result<(), Malformed>;
 
-/// Cache of signature check results, shared between syncs. Keyed by all inputs, so a registration with a
-/// different nonce is verified again.
+fn fingerprint(registration: &Registration<'_>) -> Fingerprint {
+    let Registration { owner, nonce, operator_ids, public_key, shares, layout } = *registration;
+    let mut hasher = Sha256::new().chain_update(owner).chain_update([u8::from(layout == ShareLayout::Plain)]);
+    hasher.update(operator_ids.len().to_le_bytes());
+    hasher.update(public_key.len().to_le_bytes());
+    operator_ids.iter().chain([&nonce]).for_each(|number| hasher.update(number.to_le_bytes()));
+    hasher.chain_update(public_key).chain_update(shares).finalize().into()
+}
+
+/// Cache of verdicts, shared between syncs. Keyed by all inputs, so a registration with a different nonce is
+/// verified again.
 #[derive(Debug, Default)]
 pub(crate) struct SignatureCache {
-    known: Mutex<HashMap<[u8; 32], bool>>,
+    known: Mutex<HashMap<Fingerprint, Verdict>>,
     /// Number of cache misses.
     #[cfg(test)]
     pub verified: std::sync::atomic::AtomicUsize,
 }
 
 impl SignatureCache {
-    fn cache_key((key, signature, owner, nonce): &SignedFields) -> [u8; 32] {
-        let hash = Sha256::new().chain_update(key.0).chain_update(signature.0).chain_update(owner);
-        hash.chain_update(nonce.to_le_bytes()).finalize().into()
+    fn get(&self, fingerprint: &Fingerprint) -> Option<Verdict> {
+        self.known.lock().get(fingerprint).copied()
     }
 
-    fn get(&self, claimed: &SignedFields) -> Option<bool> {
-        self.known.lock().get(&Self::cache_key(claimed)).copied()
-    }
-
-    fn remember(&self, judged: &[(SignedFields, bool)]) {
+    fn remember(&self, judged: &[(Fingerprint, Verdict)]) {
         #[cfg(test)]
         self.verified.fetch_add(judged.len(), std::sync::atomic::Ordering::SeqCst);
         let mut known = self.known.lock();
         let room = MAX_CACHED.saturating_sub(known.len());
-        known.extend(judged.iter().take(room).map(|(claimed, holds)| (Self::cache_key(claimed), *holds)));
+        known.extend(judged.iter().take(room).copied());
     }
 
     /// Clears the cache.
@@ -70,12 +75,18 @@ pub(crate) struct NextNonces {
     owners: Arc<BTreeMap<Address, OwnerRow>>,
     /// Nonces after unapplied blocks.
     ahead: HashMap<Address, u16>,
+    layouts: LayoutSchedule,
     verdicts: Arc<SignatureCache>,
 }
 
 impl NextNonces {
-    pub(crate) fn of(state: &State, verdicts: &Arc<SignatureCache>) -> Self {
-        Self { owners: Arc::clone(&state.owners), ahead: HashMap::new(), verdicts: Arc::clone(verdicts) }
+    pub(crate) fn of(state: &State, layouts: LayoutSchedule, verdicts: &Arc<SignatureCache>) -> Self {
+        Self {
+            owners: Arc::clone(&state.owners),
+            ahead: HashMap::new(),
+            layouts,
+            verdicts: Arc::clone(verdicts),
+        }
     }
 
     /// Returns an owner's next nonce, and advances it.
@@ -85,110 +96,78 @@ impl NextNonces {
         std::mem::replace(next, next.wrapping_add(1))
     }
 
-    /// Lists a range's registrations with their nonces, advancing the nonces.
-    fn follow<'r>(&mut self, range: &'r Range) -> Vec<Registration<'r>> {
+    /// Lists the blocks' registrations with their nonces, advancing the nonces.
+    fn follow<'r>(&mut self, blocks: &'r [EventBlock]) -> Vec<Registration<'r>> {
         let mut registrations = Vec::new();
-        for at in range.blocks.iter().flat_map(|block| &block.events) {
-            let Some(RegistryEvent::ValidatorAdded { owner, public_key, shares, .. }) = &at.event else {
-                continue;
-            };
-            registrations.push(Registration { owner, nonce: self.take(owner), public_key, shares });
+        for block in blocks {
+            let layout = self.layouts.at(block.timestamp);
+            for event in block.decoded() {
+                if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event {
+                    let nonce = self.take(owner).into();
+                    registrations.push(Registration {
+                        owner: *owner,
+                        nonce,
+                        operator_ids,
+                        public_key,
+                        shares,
+                        layout,
+                    });
+                }
+            }
         }
         registrations
     }
 
     /// The nonces as they will be after `range`.
     pub(crate) fn after(mut self, range: &Range) -> Self {
-        self.follow(range);
+        self.follow(&range.blocks);
         self
     }
 }
 
-/// Signature check results for the registrations of a range.
+/// The verdicts on the registrations of some blocks.
 #[derive(Debug)]
-pub(crate) struct OwnerNonces(HashMap<SignedFields, bool>);
+pub(crate) struct Verdicts(HashMap<Fingerprint, Verdict>);
 
-/// A signature to check, with its curve points if they are valid.
-struct Claim {
-    claimed: SignedFields,
-    root: Root,
-    points: Option<(PublicKey, Signature)>,
-}
-
-impl OwnerNonces {
-    /// Verifies the registration signatures of a range on `threads` threads.
-    pub(crate) fn verify(mut nonces: NextNonces, range: &Range, threads: usize) -> Self {
-        let (mut registrations, mut known) = (nonces.follow(range), HashMap::new());
+impl Verdicts {
+    /// Verifies the registrations of these blocks on `threads` threads.
+    pub(crate) fn verify(mut nonces: NextNonces, blocks: &[EventBlock], threads: usize) -> Self {
+        let mut known = HashMap::new();
+        let mut fingerprints = Vec::new();
+        let mut registrations = nonces.follow(blocks);
         registrations.retain(|registration| {
-            let Some(claimed) = registration.claimed() else { return false };
-            let verdict = nonces.verdicts.get(&claimed);
-            known.extend(verdict.map(|holds| (claimed, holds)));
+            let fingerprint = fingerprint(registration);
+            let verdict = nonces.verdicts.get(&fingerprint);
+            match verdict {
+                Some(verdict) => _ = known.insert(fingerprint, verdict),
+                None => fingerprints.push(fingerprint),
+            }
             verdict.is_none()
         });
-        let part = registrations.len().div_ceil(threads.max(1)).max(MIN_PER_THREAD);
-        let mut parts = registrations.chunks(part);
-        let first = parts.next().unwrap_or_default();
-        let judged = std::thread::scope(|scope| {
-            let others: Vec<_> = parts.map(|part| (part, scope.spawn(move || verify_batch(part)))).collect();
-            let mut judged = verify_batch(first);
-            // If a thread panicked, verify its part here; do not reject it.
-            let done =
-                others.into_iter().map(|(part, thread)| thread.join().unwrap_or_else(|_| verify_batch(part)));
-            done.for_each(|part| judged.extend(part));
-            judged
-        });
+        let judged: Vec<_> =
+            fingerprints.into_iter().zip(verify_on_threads(&registrations, threads)).collect();
         nonces.verdicts.remember(&judged);
         known.extend(judged);
         Self(known)
     }
 
-    /// Whether the signature ties the validator key to this owner and nonce. Verifies it now if not cached.
-    pub(crate) fn holds(
-        &self,
-        key: &PublicKeyBytes,
-        signature: &SignatureBytes,
-        owner: &Address,
-        nonce: u16,
-    ) -> bool {
-        let known = self.0.get(&(*key, *signature, *owner, nonce)).copied();
-        known.unwrap_or_else(|| owner_nonce::verify(key, signature, owner, u64::from(nonce)))
+    /// The verdict on a registration. Verifies it now if it is not among them.
+    pub(crate) fn of(&self, registration: &Registration<'_>) -> Verdict {
+        self.0.get(&fingerprint(registration)).copied().unwrap_or_else(|| registration.verify())
     }
 }
 
-/// Batch-verifies the signatures.
-fn verify_batch(registrations: &[Registration<'_>]) -> Vec<(SignedFields, bool)> {
-    let claims: Vec<Claim> = registrations.iter().filter_map(Registration::claim).collect();
-    let items: Vec<(Root, SignedBy<'_>)> = claims.iter().filter_map(Claim::item).collect();
-    let mut holds = bls::verify_distinct(&items, &mut rand::rng()).into_iter();
-    let judged = |claim: &Claim| (claim.claimed, claim.points.is_some() && holds.next().unwrap_or_default());
-    claims.iter().map(judged).collect()
-}
-
-impl Claim {
-    fn item(&self) -> Option<(Root, SignedBy<'_>)> {
-        let (public_key, signature) = self.points.as_ref()?;
-        Some((self.root, SignedBy { public_key, signature }))
-    }
-}
-
-/// A registration's fields, and the nonce it is checked against.
-struct Registration<'a> {
-    owner: &'a Address,
-    nonce: u16,
-    public_key: &'a [u8],
-    shares: &'a [u8],
-}
-
-impl Registration<'_> {
-    fn claimed(&self) -> Option<SignedFields> {
-        let key = PublicKeyBytes::try_from(self.public_key).ok()?;
-        let signature = SignatureBytes(*self.shares.first_chunk::<SHARES_PREFIX_LEN>()?);
-        Some((key, signature, *self.owner, self.nonce))
-    }
-
-    fn claim(&self) -> Option<Claim> {
-        let claimed = self.claimed()?;
-        let points = PublicKey::from_bytes(&claimed.0).ok().zip(Signature::from_bytes(&claimed.1).ok());
-        Some(Claim { claimed, root: owner_nonce::message(self.owner, u64::from(self.nonce)), points })
-    }
+fn verify_on_threads(registrations: &[Registration<'_>], threads: usize) -> Vec<Verdict> {
+    let mut parts = registrations.chunks(registrations.len().div_ceil(threads.max(1)).max(MIN_PER_THREAD));
+    let first = parts.next().unwrap_or_default();
+    std::thread::scope(|scope| {
+        let others: Vec<_> =
+            parts.map(|part| (part, scope.spawn(move || Registration::verify_many(part)))).collect();
+        let mut verdicts = Registration::verify_many(first);
+        for (part, thread) in others {
+            // If a thread panicked, verify its part here; do not reject it.
+            verdicts.extend(thread.join().unwrap_or_else(|_| Registration::verify_many(part)));
+        }
+        verdicts
+    })
 }

@@ -14,9 +14,16 @@ use crate::state::set::{ExitRequest, RecipientChange};
 #[derive(Debug)]
 pub(crate) struct EventBlock {
     pub block: BlockRef,
-    /// Unix seconds; 0 where it is not known.
+    /// Unix seconds. In a range that is not proven it is an upper limit, on the right side of Glamsterdam.
     pub timestamp: u64,
     pub events: Vec<EventAt>,
+}
+
+impl EventBlock {
+    /// Its events, without the undecodable logs.
+    pub(crate) fn decoded(&self) -> impl DoubleEndedIterator<Item = &RegistryEvent> {
+        self.events.iter().filter_map(|at| at.event.as_ref())
+    }
 }
 
 /// A log of the contract.
@@ -34,6 +41,8 @@ pub(crate) struct Range {
     /// Blocks with logs, sorted.
     pub blocks: Vec<EventBlock>,
     pub end: BlockRef,
+    /// The time of `end`, in Unix seconds.
+    pub end_time: u64,
     /// All blocks verified against headers.
     pub is_proven: bool,
     /// Number of blocks for which the client at first omitted logs.

@@ -79,7 +79,7 @@ pub(super) fn unannounced_action(
         matches!(other, RegistryEvent::ClusterLiquidated { .. } | RegistryEvent::ClusterReactivated { .. })
             && other.cluster() == Some((owner, ids, tuple))
     };
-    if block.events.iter().filter_map(|at| at.event.as_ref()).any(announces) {
+    if block.decoded().any(announces) {
         return None;
     }
     let operators = ids.iter().copied().map(OperatorId).collect();

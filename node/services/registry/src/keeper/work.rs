@@ -9,11 +9,13 @@ use types::{PublicKeyBytes, Root};
 use super::Report;
 use crate::state::apply::Malformed;
 use crate::state::ports::{ShareKey, SharePlace};
+use crate::state::recipients::Replaced;
 use crate::state::{Change, Changed};
 use crate::storage::activity::{Activity, Entry};
 use crate::storage::basis::CheckpointRecord;
 use crate::storage::db::{LogPlace, UndoBlock};
 use crate::storage::origin::{Milestone, Origin};
+use crate::storage::reading::Reading;
 
 /// Uncommitted effects of a block range.
 #[derive(Default)]
@@ -45,6 +47,10 @@ pub(super) struct PendingCommit {
     pub activity: Option<Activity>,
     /// The checkpoint's updated record, if it has changed.
     pub taken: Option<CheckpointRecord>,
+    /// How the blocks were read, if more than their fee recipients have changed it.
+    pub reading: Option<Reading>,
+    /// The fee recipients that events have replaced.
+    pub replaced: Vec<Replaced>,
     /// Archive changes, with their block.
     pub facts: Vec<(u64, Fact)>,
     /// The blocks were not verified against headers, or follow a snapshot, so no checkpoint is written from

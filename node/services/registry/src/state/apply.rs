@@ -2,19 +2,19 @@
 //!
 //! The checks run in the published order, because from the second step on even a rejected registration uses
 //! up the owner's nonce, which the next one depends on. Nothing that other nodes accept may be rejected here,
-//! so invalid share keys, shares that do not interpolate and other operators' ciphertexts are not checked.
+//! so other operators' ciphertexts are not checked.
 
 use std::sync::Arc;
 
 use contracts_abi::RegistryEvent;
-use keyshares::acceptance;
 pub use keyshares::acceptance::Malformed;
-use types::{Address, OperatorId, PublicKeyBytes, SignatureBytes};
+use keyshares::{Registration, ShareBlob, acceptance};
+use types::rules::ShareLayout;
+use types::{Address, OperatorId, PublicKeyBytes};
 
 use crate::state::ports::{ArmFailed, ShareKey, ShareOpener, SharePlace};
 use crate::state::rows::{Member, OperatorRow, OwnerRow, ShareRow, ValidatorRow};
 use crate::state::{Change, Changed, State, cluster_of};
-use keyshares::ShareBlob;
 
 /// An event's outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,8 +51,10 @@ pub(crate) struct EventContext<'a> {
     pub own_text: Option<&'a [u8]>,
     /// Opens our own shares.
     pub decryptor: &'a dyn ShareOpener,
-    /// Whether a signature ties a validator key to an owner and nonce.
-    pub owner_nonce: &'a dyn Fn(&PublicKeyBytes, &SignatureBytes, &Address, u16) -> bool,
+    /// The layout that the event's block requires.
+    pub layout: ShareLayout,
+    /// Gives the verdict of [`Registration::verify`].
+    pub verify: &'a dyn Fn(&Registration<'_>) -> Result<(), Malformed>,
 }
 
 /// Computes an event's changes, without modifying the state.
@@ -67,7 +69,9 @@ pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &EventContext<'
             operator_removed(state, OperatorId(*operator_id), &mut changes)
         }
         RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, cluster: _ } => {
-            let registration = Registration { owner: *owner, operator_ids, public_key, shares };
+            let nonce = state.next_nonce(owner).into();
+            let registration =
+                Registration { owner: *owner, nonce, operator_ids, public_key, shares, layout: judge.layout };
             validator_added(state, &registration, judge, &mut changes, &mut secret)
         }
         RegistryEvent::ValidatorRemoved { owner, public_key, operator_ids: _, cluster: _ } => {
@@ -119,13 +123,6 @@ fn operator_removed(state: &State, id: OperatorId, changes: &mut Vec<Change>) ->
     Ok(Outcome::Applied)
 }
 
-struct Registration<'a> {
-    owner: Address,
-    operator_ids: &'a [u64],
-    public_key: &'a [u8],
-    shares: &'a [u8],
-}
-
 fn validator_added(
     state: &State,
     registration: &Registration<'_>,
@@ -134,20 +131,18 @@ fn validator_added(
     secret: &mut Opened,
 ) -> Result<Outcome, Malformed> {
     let owner = registration.owner;
-    let nonce = state.next_nonce(&owner);
     changes.push(bump_nonce(state, owner));
-    let (key, blob) = acceptance::registration(
-        registration.operator_ids,
-        registration.public_key,
-        registration.shares,
-        |id| state.operators.contains_key(&OperatorId(id)),
-        |key, signature| (judge.owner_nonce)(key, signature, &owner, nonce),
-    )?;
+    let (key, blob) = registration.parse(|id| state.operators.contains_key(&OperatorId(id)))?;
+    (judge.verify)(registration)?;
     if let Some(row) = state.validators.get(&key) {
         return if row.owner == owner { Ok(Outcome::Unchanged) } else { Err(Malformed::OtherOwner) };
     }
     let operators = registration.operator_ids.iter().map(|id| OperatorId(*id));
-    let committee = operators.zip(blob.keys()).map(|(operator, share)| Member { operator, share }).collect();
+    let committee: Vec<_> =
+        operators.zip(blob.keys()).map(|(operator, share)| Member { operator, share }).collect();
+    if committee.iter().any(|member| state.has_share_key(member)) {
+        return Err(Malformed::ShareKeyTaken);
+    }
     let row = Arc::new(ValidatorRow { key, owner, committee, liquidated: false });
     changes.push(Change::Validator(Changed::added(key, Arc::clone(&row))));
     let own = judge.own_text.and_then(|text| state.operator_with(text));

@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use crypto::bls::PublicKey;
 use crypto::rsa::ShareError;
-use crypto::shamir::shares_match_validator;
-use types::{OperatorId, Thresholds};
+use types::OperatorId;
 
-use crate::state::State;
 use crate::state::ports::ShareOpener;
-use crate::state::rows::{Member, ValidatorRow};
+use crate::state::rows::ValidatorRow;
+use crate::state::{State, share_keys};
 
 /// Why our own key share of a validator cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -59,6 +57,12 @@ pub enum ShareFault {
          checkpoint.sources, or set execution.history_urls (CHECKPOINTS.md)"
     )]
     UnprovenRemoved,
+    /// Its registration was read under another time of the fork Glamsterdam, so other nodes may skip it.
+    #[error(
+        "the registration was read under other rules of the fork Glamsterdam, and is being read again: if this lasts, add a client \
+         with the logs since the fork to execution.history_urls (REGISTRY.md)"
+    )]
+    OtherRules,
 }
 
 impl ShareFault {
@@ -68,10 +72,10 @@ impl ShareFault {
         matches!(self, Self::Unproven | Self::RecipientUnproven | Self::UnprovenRemoved)
     }
 
-    /// Whether the fault is a doubt about a checkpoint; the audit always ends it.
+    /// Whether the fault is a doubt about a checkpoint or an earlier reading; the audit always ends it.
     #[must_use]
     pub const fn waits(self) -> bool {
-        self.awaits_proof() || matches!(self, Self::RegisteredTwice)
+        self.awaits_proof() || matches!(self, Self::RegisteredTwice | Self::OtherRules)
     }
 }
 
@@ -87,11 +91,7 @@ impl From<ShareError> for ShareFault {
 
 /// Whether a validator's share keys combine to its public key.
 pub(crate) fn share_keys_combine(row: &ValidatorRow) -> bool {
-    let share = |member: &Member| Some((member.operator, PublicKey::from_bytes(&member.share).ok()?));
-    let shares: Option<Vec<_>> = row.committee.iter().map(share).collect();
-    let threshold = Thresholds::of_size(row.committee.len()).quorum_len();
-    let keys = PublicKey::from_bytes(&row.key).ok().zip(shares);
-    keys.is_some_and(|(key, shares)| shares_match_validator(&key, &shares, threshold).unwrap_or(false))
+    share_keys::interpolate(&[row]) == [true]
 }
 
 /// Recomputes why shares are unusable, which is not stored on disk. A checkpoint's shares `must_combine`.

@@ -22,7 +22,7 @@ pub struct OperatorRow {
 pub struct Member {
     /// The operator.
     pub operator: OperatorId,
-    /// Public key of its share; not validated.
+    /// Public key of its share.
     pub share: PublicKeyBytes,
 }
 

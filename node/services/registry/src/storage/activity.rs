@@ -37,6 +37,8 @@ const REPAIR: &[u8] = b"repair";
 /// Key prefix, in the cursor table, of event kinds unknown to older versions, which would reject them in the
 /// activity table.
 const LATER_KINDS: &[u8] = b"event/";
+/// The same for refusals with a reason from Glamsterdam on, which older versions would reject there too.
+const LATER_REASONS: &[u8] = b"refusal/";
 /// Prefix, in the cursor table, of [`Activity::earlier`].
 const EARLIER: &[u8] = b"earlier/";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
@@ -124,9 +126,68 @@ pub enum RefusalReason {
     Signature,
     /// Another owner has the validator.
     OtherOwner,
+    /// It lacks the proofs that Glamsterdam requires.
+    ProofsMissing,
+    /// It has proofs before Glamsterdam.
+    ProofsTooEarly,
+    /// A key or signature is no valid point.
+    Encoding,
+    /// Its share keys do not interpolate.
+    ShareKeys,
+    /// A proof of possession does not verify.
+    Proof,
+    /// An operator has one of its share keys for another validator.
+    ShareKeyTaken,
 }
 
 impl RefusalReason {
+    /// Its name in events, and advice to the owner.
+    #[must_use]
+    pub const fn describe(self) -> (&'static str, &'static str) {
+        match self {
+            Self::OtherOwner => (
+                "other_owner",
+                "another owner has registered this validator: remove this registration, then use `capstan validator move`",
+            ),
+            Self::Signature => (
+                "signature",
+                "the shares are not signed for this owner and its next nonce: remove the validator, and register new shares",
+            ),
+            Self::SharesLength => (
+                "shares_length",
+                "the shares have the wrong length for these operators: remove the validator, and register new shares",
+            ),
+            Self::Committee => (
+                "committee",
+                "the committee is not 4, 7, 10 or 13 known operators: remove the validator, and register it with other operators",
+            ),
+            Self::ProofsMissing => (
+                "shares_length",
+                "the shares lack the proofs that the fork Glamsterdam requires: remove the validator, and register shares from an up-to-date tool",
+            ),
+            Self::ProofsTooEarly => (
+                "shares_length",
+                "the shares have proofs, which are not valid before the fork Glamsterdam: remove the validator, and register new shares",
+            ),
+            Self::Encoding => (
+                "proof",
+                "a key, the signature or a proof is not a valid point: remove the validator, and register new shares",
+            ),
+            Self::ShareKeys => (
+                "share_keys",
+                "the share keys do not interpolate to the validator's key: remove the validator, and register new shares",
+            ),
+            Self::Proof => (
+                "proof",
+                "a share's proof is not for this chain, contract, owner and nonce: remove the validator, and register new shares",
+            ),
+            Self::ShareKeyTaken => (
+                "share_key_taken",
+                "another validator is registered with one of these share keys: remove this registration, and register new shares",
+            ),
+        }
+    }
+
     /// `None` unless all nodes refuse a registration for `why`.
     const fn of(why: Malformed) -> Option<Self> {
         match why {
@@ -135,14 +196,14 @@ impl RefusalReason {
             | Malformed::CommitteeSize
             | Malformed::CommitteeDuplicate
             | Malformed::CommitteeUnknown => Some(Self::Committee),
-            Malformed::SharesLength | Malformed::ProofsMissing | Malformed::ProofsTooEarly => {
-                Some(Self::SharesLength)
-            }
-            Malformed::Signature
-            | Malformed::Encoding
-            | Malformed::ShareKeys
-            | Malformed::Proof
-            | Malformed::ShareKeyTaken => Some(Self::Signature),
+            Malformed::SharesLength => Some(Self::SharesLength),
+            Malformed::ProofsMissing => Some(Self::ProofsMissing),
+            Malformed::ProofsTooEarly => Some(Self::ProofsTooEarly),
+            Malformed::Signature => Some(Self::Signature),
+            Malformed::Encoding => Some(Self::Encoding),
+            Malformed::ShareKeys => Some(Self::ShareKeys),
+            Malformed::Proof => Some(Self::Proof),
+            Malformed::ShareKeyTaken => Some(Self::ShareKeyTaken),
             Malformed::OtherOwner => Some(Self::OtherOwner),
             Malformed::Undecodable
             | Malformed::OperatorExists
@@ -241,7 +302,12 @@ impl Action {
 impl Entry {
     /// Its table and key.
     fn row(&self, place: LogPlace) -> (RegistryTable, Vec<u8>) {
-        if matches!(self.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. }) {
+        use RefusalReason::{Committee, OtherOwner, SharesLength, Signature};
+        if let Action::ValidatorRefused(refused) = &self.action
+            && !matches!(refused.reason, Committee | SharesLength | Signature | OtherOwner)
+        {
+            (RegistryTable::Cursor, [LATER_REASONS, &place.key()].concat())
+        } else if matches!(self.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. }) {
             (RegistryTable::Cursor, [LATER_KINDS, &place.key()].concat())
         } else {
             (RegistryTable::Activity, place.key())
@@ -267,7 +333,8 @@ impl Activity {
             })
             .map(|()| entries)
         };
-        let mut entries = read(RegistryTable::Cursor, LATER_KINDS)?;
+        let mut entries = read(RegistryTable::Cursor, LATER_REASONS)?;
+        entries.extend(read(RegistryTable::Cursor, LATER_KINDS)?);
         entries.extend(read(RegistryTable::Activity, &[])?);
         Ok(Self {
             first_block,

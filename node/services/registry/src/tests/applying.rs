@@ -1,7 +1,7 @@
 //! Every rule for every event, on the pure function.
 
 use contracts_abi::{Cluster, RegistryEvent};
-use crypto::owner_nonce;
+use types::rules::ShareLayout;
 use types::{Address, OperatorId};
 
 use super::*;
@@ -12,12 +12,13 @@ use crate::state::apply::{EventContext, Malformed, Outcome, apply};
 struct World {
     state: State,
     own: u64,
+    layout: ShareLayout,
 }
 
 impl World {
     /// With operators 1 to 14; the view is that of operator 1.
     fn new() -> Self {
-        let mut world = Self { state: State::default(), own: 1 };
+        let mut world = Self { state: State::default(), own: 1, layout: ShareLayout::Plain };
         for event in operators(14) {
             assert_eq!(world.tell(&event), Outcome::Applied);
         }
@@ -27,11 +28,12 @@ impl World {
     fn tell(&mut self, event: &RegistryEvent) -> Outcome {
         let text = operator_text(self.own);
         let opener = Opener(OperatorId(self.own));
-        let owner_nonce = |key: &_, signature: &_, owner: &_, nonce: u16| {
-            owner_nonce::verify(key, signature, owner, u64::from(nonce))
+        let judge = EventContext {
+            own_text: Some(text.as_bytes()),
+            decryptor: &opener,
+            layout: self.layout,
+            verify: &|registration| registration.verify(),
         };
-        let judge =
-            EventContext { own_text: Some(text.as_bytes()), decryptor: &opener, owner_nonce: &owner_nonce };
         let applied = apply(&self.state, event, &judge);
         let before = self.state.clone();
         applied.changes.iter().for_each(|change| self.state.apply_change(change));
@@ -152,14 +154,49 @@ fn every_refused_registration_uses_up_a_nonce() {
 }
 
 #[test]
-fn share_keys_and_foreign_ciphertexts_are_nobodys_business() {
+fn foreign_ciphertexts_are_nobodys_business() {
     let mut world = World::new();
-    // The third operator's share key is no point, its ciphertext opens for nobody.
-    let event = with_shares(registration(owner(1), 0, &FOUR, 50), |shares| {
-        shares[96 + 2 * 48..96 + 3 * 48].fill(0xff);
-        shares[96 + 4 * 48 + 2 * 256..96 + 4 * 48 + 3 * 256].fill(0xff);
-    });
-    assert_eq!(world.tell(&event), Outcome::Applied);
+    assert_eq!(world.tell(&with_bad_ciphertext(registration(owner(1), 0, &FOUR, 50), 2)), Outcome::Applied);
+    assert!(world.state.shares[&key(50)].usable);
+}
+
+#[test]
+fn share_keys_that_do_not_interpolate_leave_the_key_to_another_owner() {
+    let mut world = World::new();
+    let broken = |event| with_shares(event, |shares| shares.copy_within(96..96 + 48, 96 + 48));
+    world.skips(&broken(registration(owner(1), 7, &FOUR, 50)), Malformed::Signature);
+    world.skips(&broken(registration(owner(1), 1, &FOUR, 50)), Malformed::ShareKeys);
+    assert_eq!(world.nonce(owner(1)), 2);
+    assert_eq!(world.tell(&registration(owner(2), 0, &FOUR, 50)), Outcome::Applied);
+    world.skips(&broken(registration(owner(1), 2, &FOUR, 50)), Malformed::ShareKeys);
+}
+
+#[test]
+fn an_operator_has_a_share_key_for_one_stored_validator() {
+    let mut world = World { own: 9, ..World::new() };
+    world.tell(&registration(owner(1), 0, &FOUR, 50));
+    world.skips(&registration_with_copy(owner(2), 0, 51, 50), Malformed::ShareKeyTaken);
+    world.skips(&registration(owner(2), 1, &FOUR, 50), Malformed::OtherOwner);
+    world.tell(&liquidation(owner(1), &FOUR));
+    world.skips(&registration_with_copy(owner(2), 2, 51, 50), Malformed::ShareKeyTaken);
+    let mut of_another_operator = world.state.validators[&key(50)].committee[0];
+    of_another_operator.operator = OperatorId(2);
+    assert!(!world.state.has_share_key(&of_another_operator));
+    world.tell(&removal(owner(1), &FOUR, 50));
+    assert_eq!(world.tell(&registration_with_copy(owner(2), 3, 51, 50)), Outcome::Applied);
+}
+
+#[test]
+fn only_the_layout_of_the_block_is_valid() {
+    let mut world = World::new();
+    let deployment = rules().deployment();
+    let proven = |nonce, ids: &[u64]| with_proofs(registration(owner(1), nonce, ids, 50), nonce, deployment);
+    world.skips(&proven(0, &FOUR), Malformed::ProofsTooEarly);
+    world.layout = ShareLayout::Proven(deployment);
+    world.skips(&registration(owner(1), 1, &FOUR, 50), Malformed::ProofsMissing);
+    world.skips(&registration(owner(1), 2, &[1, 2, 3, 99], 50), Malformed::CommitteeUnknown);
+    world.skips(&with_bad_ciphertext(proven(3, &FOUR), 2), Malformed::Proof);
+    assert_eq!(world.tell(&proven(4, &FOUR)), Outcome::Applied);
     assert!(world.state.shares[&key(50)].usable);
 }
 

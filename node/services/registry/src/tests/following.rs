@@ -52,6 +52,10 @@ impl Node {
         timing: Timing,
     ) -> Self {
         let (registry, follower) = Self::open(dir, own, urls, spy, rules, timing);
+        Self::run(registry, follower)
+    }
+
+    pub(super) fn run(registry: Registry, follower: Follower) -> Self {
         Self { registry, task: tokio::spawn(follower.run()) }
     }
 
@@ -63,7 +67,7 @@ impl Node {
         prepare: impl FnOnce(Follower) -> Follower,
     ) -> Self {
         let (registry, follower) = Self::open(dir, 1, urls, &Spy::new(), rules(), timing);
-        Self { registry, task: tokio::spawn(prepare(follower).run()) }
+        Self::run(registry, prepare(follower))
     }
 
     /// Waits until everything up to the head is published and proven.
@@ -74,7 +78,7 @@ impl Node {
         assert!(tokio::time::timeout(Duration::from_secs(120), proven).await.unwrap().is_ok());
     }
 
-    fn open(
+    pub(super) fn open(
         dir: &Path,
         own: u64,
         urls: Vec<Url>,

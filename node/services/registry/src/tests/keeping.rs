@@ -39,7 +39,7 @@ fn block(number: u64, events: Vec<Option<RegistryEvent>>) -> Range {
     } else {
         vec![EventBlock { block: at(number), timestamp: 77, events }]
     };
-    Range { blocks, end: at(number), is_proven: true, holes: 0 }
+    Range { blocks, end: at(number), end_time: 77, is_proven: true, holes: 0 }
 }
 
 pub(super) fn events(number: u64, events: Vec<RegistryEvent>) -> Range {

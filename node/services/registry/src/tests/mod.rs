@@ -10,11 +10,14 @@ mod completeness;
 mod each_client;
 mod first_start;
 mod following;
+mod fork;
 mod keeping;
 mod moving;
+mod other_rules;
 mod pacing;
 mod portions;
 mod pruning;
+mod recipients;
 mod reorganising;
 mod replaying;
 mod snapshots;
@@ -36,7 +39,7 @@ use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Running};
 use test_support::execution::events::{
     FOUR, contract, exit, key, liquidation, operator_added, operator_text, owner, reactivation, registration,
-    removal, share_bytes, share_secret,
+    registration_with_copy, removal, share_bytes, share_secret, with_proofs,
 };
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, PublicKeyBytes};
@@ -51,14 +54,6 @@ fn place(validator: u8, operator: u64) -> SharePlace {
 /// `count` operators from 1 on.
 fn operators(count: u64) -> Vec<RegistryEvent> {
     (1..=count).map(operator_added).collect()
-}
-
-/// A validator of a stranger, registered with the shares of another one, copied from the chain.
-fn with_copied_shares(owner: Address, nonce: u64, validator: u8, copied: &RegistryEvent) -> RegistryEvent {
-    let RegistryEvent::ValidatorAdded { shares: copy, .. } = copied else { panic!("not a registration") };
-    with_shares(registration(owner, nonce, &FOUR, validator), |shares| {
-        shares[96..].copy_from_slice(&copy[96..]);
-    })
 }
 
 /// The same registration with other shares bytes.

@@ -15,19 +15,16 @@ fn ours() -> Vec<SharePlace> {
 
 /// The validator of [`ours`] with another share for us, as a new split of its key gives.
 fn split_anew(nonce: u64) -> (RegistryEvent, SharePlace) {
-    let share = place(60, 1).share;
-    let event = with_shares(registration(owner(1), nonce, &FOUR, 50), |shares| {
-        shares[96..96 + 48].copy_from_slice(&share.0);
-        let ciphertext = 96 + 4 * 48;
-        shares[ciphertext..ciphertext + 32].copy_from_slice(&share_bytes(60, 1));
-    });
-    (event, SharePlace { validator: key(50), share })
+    (
+        registration_with_copy(owner(1), nonce, 50, 60),
+        SharePlace { validator: key(50), share: place(60, 1).share },
+    )
 }
 
-fn block_at(number: u64, timestamp: u64, all: Vec<RegistryEvent>) -> Range {
+pub(super) fn block_at(number: u64, timestamp: u64, all: Vec<RegistryEvent>) -> Range {
     let mut range = events(number, all);
     range.blocks.iter_mut().for_each(|block| block.timestamp = timestamp);
-    range
+    Range { end_time: timestamp, ..range }
 }
 
 #[test]
@@ -142,31 +139,32 @@ fn a_share_that_the_reopened_registry_does_not_know_is_let_go() {
     assert!(keeper.close().is_empty());
 }
 
-/// Anybody can read the shares of a validator on the chain, and register one of his own with them: all of
-/// them, or two and others that he computed around them. A vote does not name its validator, so what is
+/// Anybody can read the shares of a validator on the chain, and register one of his own with one or two of
+/// them, and others that he computed around them. A vote does not name its validator, so what is
 /// signed for his is signed for the real one too.
 #[test]
 fn the_share_of_another_validator_is_not_armed() {
     let (dir, spy, mut keeper) = one_validator();
-    let real = registration(owner(1), 0, &FOUR, 50);
     spy.asked();
     let armed = |keeper: &Keeper| keeper.set().own_active().map(|(row, _)| row.key).collect::<Vec<_>>();
-    keeper.apply(&events(3, vec![with_copied_shares(owner(2), 0, 51, &real)])).unwrap();
+    keeper.apply(&events(3, vec![registration_with_copy(owner(2), 0, 51, 50)])).unwrap();
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![key(50)]), "beside its validator");
-    assert_eq!(keeper.set().validators().len(), 2, "other nodes know both");
+    assert_eq!(keeper.set().validators().len(), 1, "every node skips the copy");
 
     // Its validator moves to other operators, with a new split of its key. The old one stays readable for
     // ever.
     keeper.apply(&events(4, vec![removal(owner(1), &FOUR, 50)])).unwrap();
     spy.asked();
-    keeper.apply(&events(5, vec![with_copied_shares(owner(2), 1, 52, &real)])).unwrap();
+    keeper.apply(&events(5, vec![registration_with_copy(owner(2), 1, 52, 50)])).unwrap();
     let again = vec![liquidation(owner(2), &FOUR), reactivation(owner(2), &FOUR)];
     keeper.apply(&events(6, again)).unwrap();
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![]), "after it left");
     drop(keeper);
     let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
     assert_eq!((spy.asked(), armed(&keeper)), (vec![], vec![]), "after a restart");
-    keeper.apply(&events(7, vec![registration(owner(1), 1, &FOUR, 50)])).unwrap();
+    keeper
+        .apply(&events(7, vec![removal(owner(2), &FOUR, 52), registration(owner(1), 1, &FOUR, 50)]))
+        .unwrap();
     assert_eq!(armed(&keeper), [key(50)], "it comes back");
 }
 
@@ -175,7 +173,7 @@ fn the_share_of_another_validator_is_not_armed() {
 fn a_share_that_came_and_went_in_one_range_is_remembered() {
     let (_dir, spy, mut keeper) = with_operators(4);
     let real = registration(owner(1), 0, &FOUR, 50);
-    let copy = with_copied_shares(owner(2), 0, 40, &real);
+    let copy = registration_with_copy(owner(2), 0, 40, 50);
     keeper.apply(&events(2, vec![real, removal(owner(1), &FOUR, 50), copy])).unwrap();
     assert_eq!(spy.asked(), []);
     assert_eq!(keeper.set().own_active().count(), 0);

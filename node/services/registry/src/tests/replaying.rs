@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use contracts_abi::{Cluster, RegistryEvent};
 use execution::BlockRef;
+use types::rules::ShareLayout;
 
 use super::*;
 use crate::state::State;
@@ -23,7 +24,8 @@ fn synthetic(number: u32) -> (Address, PublicKeyBytes) {
 
 fn added(number: u32) -> RegistryEvent {
     let (owner, key) = synthetic(number);
-    let (public_key, shares) = (key.0.to_vec(), vec![7; 96 + 4 * (48 + 256)]);
+    let public_key = key.0.to_vec();
+    let shares = number.to_be_bytes().repeat((96 + 4 * (48 + 256)) / 4);
     RegistryEvent::ValidatorAdded {
         owner,
         operator_ids: FOUR.to_vec(),
@@ -40,8 +42,12 @@ fn removed(number: u32) -> RegistryEvent {
 }
 
 fn tell(state: &mut State, event: &RegistryEvent) {
-    let judge =
-        EventContext { own_text: None, decryptor: &Opener(OperatorId(99)), owner_nonce: &|_, _, _, _| true };
+    let judge = EventContext {
+        own_text: None,
+        decryptor: &Opener(OperatorId(99)),
+        layout: ShareLayout::Plain,
+        verify: &|_| Ok(()),
+    };
     let applied = apply(state, event, &judge);
     assert_eq!(applied.outcome, Outcome::Applied);
     applied.changes.iter().for_each(|change| state.apply_change(change));

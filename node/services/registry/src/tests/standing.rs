@@ -15,8 +15,9 @@ fn an_unusable_share_says_which_check_failed_also_after_a_restart_and_a_reorgani
     let swapped = with_shares(registration(owner(1), 2, &FOUR, 52), |shares| {
         shares[96 + 4 * 48..][..32].copy_from_slice(&share_bytes(53, 1));
     });
-    let copied = with_copied_shares(owner(2), 0, 54, &registration(owner(1), 0, &FOUR, 50));
-    keeper.apply(&events(3, vec![damaged, swapped, copied])).unwrap();
+    let came_and_went = [registration(owner(1), 3, &FOUR, 55), removal(owner(1), &FOUR, 55)];
+    let copied = registration_with_copy(owner(2), 0, 54, 55);
+    keeper.apply(&events(3, [&[damaged, swapped], &came_and_went[..], &[copied]].concat())).unwrap();
     let faults = |keeper: &Keeper| [50, 51, 52, 54].map(|number| keeper.set().share_fault(&key(number)));
     let expected =
         [None, Some(ShareFault::Decrypt), Some(ShareFault::OtherKey), Some(ShareFault::OtherValidator)];

@@ -197,7 +197,8 @@ async fn the_share_of_a_validator_that_has_left_signs_for_no_other() {
 
     let node = Node::from(&world, 1, &file, Sign).await;
     assert_eq!(node.active(), [10, 11]);
-    assert_eq!([30, 31].map(|validator| node.fault(validator)), [Some(ShareFault::OtherValidator); 2]);
+    assert_eq!(node.fault(30), Some(ShareFault::OtherValidator));
+    assert!(node.registry.set().validator(&key(31)).is_none(), "30 has these share keys");
 
     // Nothing on the chain shows that this checkpoint hides whose share it was.
     let hiding = file.with(|_, rows| {
@@ -215,7 +216,7 @@ async fn the_share_of_a_validator_that_has_left_signs_for_no_other() {
     world.unprune();
     holding.audited(&world, Finding::OtherState).await;
     assert_eq!(holding.armed(), [10, 11]);
-    assert_eq!([30, 31].map(|validator| holding.fault(validator)), [Some(ShareFault::OtherValidator); 2]);
+    assert_eq!(holding.fault(30), Some(ShareFault::OtherValidator));
 }
 
 /// The registry of local networks answers `getBurnRate` for every cluster, and that of the public ones only

@@ -4,20 +4,23 @@
 //! after a reorganisation the state is that of a node that never saw the events taken back.
 
 use contracts_abi::{Cluster, RegistryEvent};
-use registry::ShareBlob;
 use registry::strangers::Replay;
-use types::{Address, PublicKeyBytes, SignatureBytes};
+use registry::{Malformed, ShareBlob};
+use types::Address;
+use types::rules::{Deployment, ShareLayout};
 
 use crate::tape::Tape;
 
 pub fn run(bytes: &[u8]) {
     let tape = &mut Tape::of(bytes);
+    let deployment = Deployment { chain_id: 1, contract: Address::ZERO };
+    let layout = if tape.one_in(2) { ShareLayout::Proven(deployment) } else { ShareLayout::Plain };
     let mut node = Replay::new(Some(vec![1]));
     let mut chain = Vec::new();
     for number in 1..=13 {
         let event = operator_added(number.into(), number);
         chain.push((node.digest(), event.clone()));
-        node.apply(&event, &is_signed);
+        apply(&mut node, &event, layout);
     }
     while !tape.is_over() {
         if tape.one_in(8)
@@ -32,23 +35,31 @@ pub fn run(bytes: &[u8]) {
             |node: &Replay| node.validators().filter(|row| row.owner != owner).cloned().collect::<Vec<_>>();
         let (before, theirs, nonce) = (node.digest(), others(&node), node.next_nonce(&owner));
         let event = event(tape, owner, nonce);
-        node.apply(&event, &is_signed);
+        apply(&mut node, &event, layout);
         assert_eq!(others(&node), theirs, "another owner's validator changed");
         assert_eq!(
             node.next_nonce(&owner),
             nonce + u16::from(matches!(event, RegistryEvent::ValidatorAdded { .. }))
         );
         assert!(node.validators().all(|row| [4, 7, 10, 13].contains(&row.committee.len())));
+        let members: Vec<_> = node.validators().flat_map(|row| &row.committee).collect();
+        assert!(
+            members.iter().enumerate().all(|(at, member)| !members[..at].contains(member)),
+            "a share key is used twice"
+        );
         chain.push((before, event));
     }
     let mut observer = Replay::new(None);
-    chain.iter().for_each(|(_, event)| observer.apply(event, &is_signed));
+    chain.iter().for_each(|(_, event)| apply(&mut observer, event, layout));
     assert_eq!(observer.digest(), node.digest());
 }
 
-/// Stands for the owner-nonce signature: it begins with the nonce.
-fn is_signed(_: &PublicKeyBytes, signature: &SignatureBytes, _: &Address, nonce: u16) -> bool {
-    signature.0.starts_with(&nonce.to_le_bytes())
+/// Shares that begin with the nonce stand for valid ones.
+fn apply(replay: &mut Replay, event: &RegistryEvent, layout: ShareLayout) {
+    replay.apply(event, layout, &|registration| {
+        let is_signed = registration.shares.starts_with(&registration.nonce.to_le_bytes()[..2]);
+        if is_signed { Ok(()) } else { Err(Malformed::Signature) }
+    });
 }
 
 fn operator_added(operator_id: u64, key: u8) -> RegistryEvent {
@@ -81,7 +92,11 @@ fn event(tape: &mut Tape, owner: Address, nonce: u16) -> RegistryEvent {
         },
         _ => {
             let mut shares = (nonce + u16::from(tape.one_in(8))).to_le_bytes().to_vec();
-            let len = if tape.one_in(8) { tape.below(5_000) } else { ShareBlob::len_for(operator_ids.len()) };
+            let len = match tape.below(8) {
+                0 => tape.below(5_500),
+                1..4 => ShareBlob::proven_len_for(operator_ids.len()),
+                _ => ShareBlob::len_for(operator_ids.len()),
+            };
             shares.resize(len, tape.byte());
             RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, cluster }
         }

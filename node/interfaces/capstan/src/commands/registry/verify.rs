@@ -76,6 +76,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     let first = rules.deploy_block;
     let mut progress = out.progress("reading the contract's history", ours.block.saturating_sub(first));
     let read = |block: u64| progress.reach(block.saturating_sub(first));
+    let rules = ours.rules_for_comparison(NetworkRules::clone(&rules));
     let truth = Snapshot::of_clients(&urls, &rules, ours.block, read).await?;
     drop(progress);
     if truth.block != ours.block {

@@ -88,6 +88,11 @@ async fn signs(node: &Node, validators: &[u8]) {
     until(|| node.active() == validators && node.armed() == validators).await;
 }
 
+/// A checkpoint in which the copy 30 counts, as it did for older versions.
+async fn accepting_the_copy(world: &World) -> File {
+    world.checkpoint().await.with(|_, rows| registration(rows, 30).standing = Standing::Active)
+}
+
 fn without_removed(file: &File) -> File {
     file.with(|_, rows| {
         rows.retain(|row| !matches!(row, Row::Registration(row) if row.standing == Standing::Removed));
@@ -140,6 +145,28 @@ async fn shares_sign_by_their_receipts_without_trust_on_a_pruned_client() {
     let node = Node::with_spare(&world, &file, &spare);
     signs(&node, &[10, 11, 14]).await;
     assert_eq!(counts(&node), (3, 0));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn checkpoints_from_both_sides_of_the_fork_start_a_node_and_pass_the_audit() {
+    let mut world = World::new();
+    let before = world.checkpoint().await;
+    world.fork();
+    world.register_with_proofs(1, 14, LOW);
+    world.register(1, 15, LOW);
+    let after = world.checkpoint().await;
+    world.chain.send(&account(1), validator::set_fee_recipient(Address::repeat_byte(0xfd)));
+    world.register_with_proofs(1, 16, LOW);
+    let all = proofs(&world).await;
+    for file in [before, after] {
+        world.prune_before(&file);
+        let node = Node::from(&world, 1, &file.proven_by(&[&all]), Hold).await;
+        assert_eq!(node.armed(), [10, 11, 14, 16]);
+        let recipient = |time| node.registry.status().fee_recipient_at(account(1).address(), time);
+        assert_eq!([file.time - 1, file.time].map(recipient), [None, Some(Address::repeat_byte(0xfe))]);
+        world.unprune();
+        node.audited(&world, Finding::Same).await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -233,7 +260,8 @@ async fn a_false_fee_recipient_arms_nothing() {
 async fn a_copy_of_a_share_is_later_by_its_receipt_whatever_the_checkpoint_says() {
     let world = World::new();
     world.register_copy(3, 30, 10);
-    let (file, all) = (world.checkpoint().await, proofs(&world).await);
+    let file = accepting_the_copy(&world).await;
+    let all = proofs(&world).await;
     world.register_copy(3, 31, 10);
     // A whole sharing, of which we have never heard.
     let signed = shares(32, account(3).address(), 2, LOW, 0);
@@ -243,8 +271,8 @@ async fn a_copy_of_a_share_is_later_by_its_receipt_whatever_the_checkpoint_says(
 
     let node = Node::from(&world, 1, &reversed.proven_by(&[&all]), Hold).await;
     assert_eq!((node.armed(), bound(&node, &first_sharing(10))), (vec![10, 11], Some(key(10))));
-    let faults = [30, 31, 32].map(|validator| node.fault(validator).unwrap());
-    assert_eq!(faults, [ShareFault::OtherValidator, ShareFault::OtherValidator, ShareFault::NotCombining]);
+    assert_eq!(node.fault(30), Some(ShareFault::OtherValidator));
+    assert!([31, 32].iter().all(|validator| node.registry.set().validator(&key(*validator)).is_none()));
 
     // One source withholds the first proof, until another has it.
     let withheld = reversed.proven_by(&[&without(&world, &all, 10), &[]]);
@@ -260,7 +288,8 @@ async fn a_copy_of_a_share_is_later_by_its_receipt_whatever_the_checkpoint_says(
 async fn a_copy_stops_when_the_validator_whose_share_is_hidden_leaves() {
     let world = World::new();
     world.register_copy(3, 30, 10);
-    let (file, all) = (world.checkpoint().await, proofs(&world).await);
+    let file = accepting_the_copy(&world).await;
+    let all = proofs(&world).await;
     let invented =
         file.with(|_, rows| registration(rows, 10).shares = shares(10, account(1).address(), 0, LOW, 77));
     let ignored = file.with(|_, rows| registration(rows, 10).standing = Standing::Ignored);

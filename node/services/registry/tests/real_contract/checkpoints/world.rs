@@ -31,7 +31,7 @@ use test_support::execution::proxy::{self, Faults};
 use test_support::execution::pruning::Pruning;
 use tokio::task::JoinHandle;
 use types::receipts::ReceiptProof;
-use types::rules::NetworkRules;
+use types::rules::{Deployment, Glamsterdam, NetworkRules};
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::head;
@@ -215,6 +215,8 @@ pub struct World {
     /// A method for headers that their client has beyond anvil's.
     pub headers_by: Arc<Mutex<&'static str>>,
     url: String,
+    /// The Unix time of Glamsterdam.
+    fork: Option<u64>,
     pub faults: Arc<Faults>,
 }
 
@@ -235,8 +237,8 @@ impl World {
             None
         });
         let dir = tempfile::tempdir().unwrap();
-        let full = Node::run(&chain, &chain.anvil.url, 7, dir, Arc::default(), |follower| follower);
-        let world = Self { chain, full, calls, headers_by, url, faults };
+        let full = Node::run(&chain, None, &chain.anvil.url, 7, dir, Arc::default(), |follower| follower);
+        let world = Self { chain, full, calls, headers_by, url, fork: None, faults };
         for (validator, operators) in [(10, LOW), (11, LOW), (12, HIGH), (13, LOW)] {
             world.register(1, validator, operators);
         }
@@ -262,6 +264,31 @@ impl World {
             operators,
             shares(validator, owner, self.nonce(owner), operators, 0),
         );
+    }
+
+    /// Begins Glamsterdam with the next block.
+    pub fn fork(&mut self) {
+        let time = self.time() + 10;
+        self.chain.rpc.call("evm_setNextBlockTimestamp", &json!([time]));
+        self.fork = Some(time);
+        let dir = tempfile::tempdir().unwrap();
+        self.full =
+            Node::run(&self.chain, self.fork, &self.chain.anvil.url, 7, dir, Arc::default(), |follower| {
+                follower
+            });
+    }
+
+    pub fn register_with_proofs(&self, by: usize, validator: u8, operators: [u64; 4]) {
+        let owner = account(by).address();
+        let nonce = self.nonce(owner);
+        let deployment = Deployment { chain_id: 31337, contract: self.chain.address };
+        let subject =
+            crypto::share_proof::ProofSubject { deployment, owner, nonce, validator: key(validator) };
+        let mut bytes = shares(validator, owner, nonce, operators, 0);
+        for share in split(validator, operators, 0) {
+            bytes.extend(subject.prove(share.operator, &share.secret, &seal(&share)).0);
+        }
+        self.register_with(by, validator, operators, bytes);
     }
 
     pub fn register_copy(&self, by: usize, validator: u8, copied: u8) {
@@ -337,7 +364,7 @@ impl World {
         below: &Path,
     ) -> Result<registry::Rehearsed, registry::NotTaken> {
         let (config, source) =
-            (config(&self.chain, &self.url, 1, below), Source(file.clone(), Arc::default()));
+            (config(&self.chain, self.fork, &self.url, 1, below), Source(file.clone(), Arc::default()));
         registry::rehearse(config, &[], Some(Arc::new(Opener(1))), Arc::new(source), UnprovenShares::Hold)
             .await
     }
@@ -347,10 +374,12 @@ impl World {
     }
 }
 
-fn config(chain: &Chain, url: &str, operator: u8, dir: &Path) -> RegistryConfig {
+fn config(chain: &Chain, fork: Option<u64>, url: &str, operator: u8, dir: &Path) -> RegistryConfig {
     let mut rules =
         NetworkRules::from_toml(include_str!("../../../../../rules/types/samples/local.toml")).unwrap();
     rules.contract = chain.address;
+    rules.glamsterdam = fork.map_or(Glamsterdam::Never, |_| Glamsterdam::At(types::Epoch(0)));
+    rules.genesis_time = fork;
     let pause = Duration::from_millis(50);
     let timing = Timing { poll: pause, backoff_least: pause, backoff_most: pause, ..Timing::of(&rules) };
     RegistryConfig {
@@ -376,13 +405,14 @@ pub struct Node {
 impl Node {
     fn run(
         chain: &Chain,
+        fork: Option<u64>,
         url: &str,
         operator: u8,
         dir: TempDir,
         vault: Arc<Vault>,
         equip: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        let config = config(chain, url, operator, dir.path());
+        let config = config(chain, fork, url, operator, dir.path());
         // Keys are in memory only.
         vault.armed.lock().unwrap().clear();
         let armer = Arc::<Vault>::clone(&vault);
@@ -398,7 +428,7 @@ impl Node {
         vault: Arc<Vault>,
         equip: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        Self::run(&world.chain, &world.url, operator, dir, vault, equip)
+        Self::run(&world.chain, world.fork, &world.url, operator, dir, vault, equip)
     }
 
     pub fn open(world: &World, operator: u8, given: Given<'_>, dir: TempDir, vault: Arc<Vault>) -> Self {
@@ -417,7 +447,7 @@ impl Node {
         let (urls, source) =
             (format!("{} {spare}", world.url), Arc::new(Source(file.clone(), Arc::default())));
         let equip = |follower: Follower| follower.with_checkpoints(source, UnprovenShares::Hold);
-        Self::run(&world.chain, &urls, 1, tempfile::tempdir().unwrap(), Arc::default(), equip)
+        Self::run(&world.chain, world.fork, &urls, 1, tempfile::tempdir().unwrap(), Arc::default(), equip)
     }
 
     pub fn start(world: &World, operator: u8, given: Given<'_>) -> Self {
