@@ -27,7 +27,7 @@ use crate::operator::Operator;
 use crate::output;
 use crate::polynomial::{Polynomial, point_at, read_points};
 use crate::refusal::{FAILED, Refusal};
-use crate::terms::Terms;
+use crate::terms::Agreement;
 
 /// An operator's answer to a round.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ pub struct Reply {
 pub(crate) struct Ceremony {
     id: CeremonyId,
     initiator: OperatorPublicKey,
-    terms: Terms,
+    agreement: Agreement,
     /// New share holders.
     committee: Committee,
     /// The old shares, in a reshare.
@@ -90,21 +90,35 @@ impl Ceremony {
     pub fn joined(
         id: CeremonyId,
         initiator: OperatorPublicKey,
-        terms: Terms,
+        agreement: Agreement,
         committee: Committee,
         old: Option<OldShares>,
         old_share: Option<SecretKey>,
         key: SecretKey,
     ) -> Self {
-        Self { id, initiator, terms, committee, old, old_share, stage: Stage::Joined(key), has_files: false }
-    }
-
-    /// Starts finished: a resign.
-    pub fn over(id: CeremonyId, initiator: OperatorPublicKey, terms: Terms, committee: Committee) -> Self {
         Self {
             id,
             initiator,
-            terms,
+            agreement,
+            committee,
+            old,
+            old_share,
+            stage: Stage::Joined(key),
+            has_files: false,
+        }
+    }
+
+    /// Starts finished: a resign.
+    pub fn over(
+        id: CeremonyId,
+        initiator: OperatorPublicKey,
+        agreement: Agreement,
+        committee: Committee,
+    ) -> Self {
+        Self {
+            id,
+            initiator,
+            agreement,
             committee,
             old: None,
             old_share: None,
@@ -270,7 +284,8 @@ impl Ceremony {
     ) -> Result<Vec<u8>, Refusal> {
         let data = ByteList::new(bundle).map_err(|_| Refusal::Failed)?;
         let message = BundleMessage { kind: inner, data };
-        operator.signer.message(kind, self.id, &message).map_err(|_| Refusal::Failed)
+        let signer = operator.signer.speaking(self.agreement.protocol());
+        signer.message(kind, self.id, &message).map_err(|_| Refusal::Failed)
     }
 
     /// Returns our output, or complaints about deals.
@@ -299,12 +314,13 @@ impl Ceremony {
             return Ok(Reply { body, objection: Some(objection) });
         }
         let made = self.combine_deals(&values).and_then(|(share, validator)| {
-            output::build(&operator.signer, operator.id, self.id, &share, validator, &self.terms).ok()
+            output::build(&operator.signer, operator.id, self.id, &share, validator, &self.agreement).ok()
         });
+        let signer = operator.signer.speaking(self.agreement.protocol());
         let (reply, objection) = match made {
-            Some(output) => (operator.signer.message(Kind::OUTPUT, self.id, &output), None),
+            Some(output) => (signer.message(Kind::OUTPUT, self.id, &output), None),
             None => (
-                operator.signer.message_of(Kind::ERROR, self.id, format!("\"{FAILED}\"").into_bytes()),
+                signer.message_of(Kind::ERROR, self.id, format!("\"{FAILED}\"").into_bytes()),
                 Some("the operators' deals do not combine to a valid share of the validator key".to_owned()),
             ),
         };

@@ -8,16 +8,7 @@ use types::{ByteList, Encode};
 
 use crate::bundle::{SessionId, sha256};
 use crate::message::{CeremonyId, Hash, KeyText, Kind, Round, SignedTransport, Transport, Version, decode};
-
-/// Versions that share the same protocol.
-const COMPATIBLE: [&[u8]; 2] = [b"3.1.0", b"3.1.1"];
-
-/// Whether programs that announce these versions can run a ceremony together. A leading `v` is ignored.
-#[must_use]
-pub fn is_compatible(one: &[u8], other: &[u8]) -> bool {
-    let [one, other] = [one, other].map(|version| version.strip_prefix(b"v").unwrap_or(version));
-    one == other || (COMPATIBLE.contains(&one) && COMPATIBLE.contains(&other))
-}
+use crate::protocol::Protocol;
 
 /// Signs messages with an RSA key: an operator's registered key, or an initiator's key for one run. No
 /// `Debug`.
@@ -45,6 +36,16 @@ impl Signer {
     /// Its protocol version.
     pub fn version(&self) -> &Version {
         &self.version
+    }
+
+    /// The same signer for this protocol: it keeps its version if that is one of the protocol.
+    pub(crate) fn speaking(&self, protocol: Protocol) -> Self {
+        let version = if Protocol::of_version(&self.version) == protocol {
+            self.version.clone()
+        } else {
+            Version::try_from(protocol.version().as_bytes()).unwrap_or_default()
+        };
+        Self { key: Arc::clone(&self.key), text: self.text.clone(), version }
     }
 
     pub(crate) fn key(&self) -> &OperatorPrivateKey {

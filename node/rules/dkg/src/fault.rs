@@ -73,6 +73,9 @@ pub enum Fault {
     /// A signature with its share is wrong.
     #[error("sent an invalid partial signature")]
     PartialSignature,
+    /// Its share's proof of possession is missing or wrong.
+    #[error("sent no valid proof of possession of its share")]
+    ShareProof,
 }
 
 /// Joins the ids with commas.

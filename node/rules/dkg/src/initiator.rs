@@ -17,16 +17,16 @@ use crate::committee::{Committee, CommitteeError, Member};
 use crate::envelope::{Signer, ceremony_id, session_id};
 use crate::fault::{Failure, Fault};
 use crate::message::{
-    BundleMessage, CeremonyId, ErrorText, Exchange, Init, Kind, Output, Pong, Reshare, ReshareMessage,
-    Resign, ResignMessage, ResultData, SignedByOwner, SignedTransport, decode, limits, printable,
-    split_replies,
+    BundleMessage, CeremonyId, ErrorText, Exchange, Init, Kind, Output, Pong, Registry, Reshare,
+    ReshareMessage, Resign, ResignMessage, ResultData, SignedByOwner, SignedTransport, decode, limits,
+    printable, split_replies,
 };
 use crate::output::{Expected, Validator};
 use crate::polynomial::{point_at, read_points};
 use crate::proof::SignedProof;
 use crate::refusal::Refusal;
 use crate::requests::old_commitments;
-use crate::terms::{Terms, TermsError};
+use crate::terms::{Agreement, Terms, TermsError};
 
 /// An operator's response.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,6 +54,12 @@ pub enum RequestError {
     /// Proofs that operators would refuse.
     #[error("invalid proofs: {0}")]
     Proofs(Refusal),
+    /// Proofs of these operators, whose shares are not the values at their ids.
+    #[error(
+        "the proofs do not fit these operator ids: a share works only under the id that it was made for. If the \
+         operators have new ids on a new contract, see CEREMONIES.md#shares-from-before-the-fork"
+    )]
+    OtherIds,
     /// A round holds at most 13 messages.
     #[error(
         "too many reshare participants: {0} (the new operators and a quorum of the old), at most 13. Reshare in two steps, \
@@ -73,7 +79,7 @@ pub enum RequestError {
 pub struct Asked {
     id: CeremonyId,
     committee: Committee,
-    terms: Terms,
+    agreement: Agreement,
     old: Option<OldShares>,
     /// Participants: first all, then those who answered.
     participants: Vec<Member>,
@@ -90,9 +96,10 @@ impl Asked {
     pub fn init(
         signer: &Signer,
         committee: Committee,
-        terms: Terms,
+        agreement: Agreement,
         seed: CeremonyId,
     ) -> Result<(Self, Vec<u8>), RequestError> {
+        let Agreement { terms, layout } = agreement;
         terms.check()?;
         let init = Init {
             operators: committee.to_operators(),
@@ -102,21 +109,22 @@ impl Asked {
             owner: terms.owner,
             nonce: terms.nonce,
             amount: terms.amount,
+            registry: Registry::of(layout),
         };
         let body = signer.message(Kind::INIT, seed, &init)?;
         let id = ceremony_id(signer.text(), &init, seed);
         let participants = committee.members().to_vec();
-        Ok((Self::new(id, committee, terms, None, participants), body))
+        Ok((Self::new(id, committee, agreement, None, participants), body))
     }
 
     fn new(
         id: CeremonyId,
         committee: Committee,
-        terms: Terms,
+        agreement: Agreement,
         old: Option<OldShares>,
         participants: Vec<Member>,
     ) -> Self {
-        Self { id, committee, terms, old, participants, keys: BTreeMap::new(), expected: None }
+        Self { id, committee, agreement, old, participants, keys: BTreeMap::new(), expected: None }
     }
 
     /// The ceremony's id.
@@ -136,7 +144,7 @@ impl Asked {
 
     /// The agreed terms.
     pub fn terms(&self) -> &Terms {
-        &self.terms
+        &self.agreement.terms
     }
 
     /// Verifies the responses. Departing operators may be missing, as long as a quorum of the old ones
@@ -328,8 +336,9 @@ impl Asked {
         let (validator, share_keys) = self
             .expected
             .ok_or_else(|| Failure::without_blame("the operators have not sent their deals yet"))?;
-        let (ceremony, committee, terms) = (self.id, &self.committee, &self.terms);
-        Expected { ceremony, committee, terms, validator, share_keys }.check(outputs, rng)
+        let Self { id: ceremony, committee, agreement, .. } = self;
+        Expected { ceremony, committee: &committee, agreement: &agreement, validator, share_keys }
+            .check(outputs, rng)
     }
 
     /// Blames both the complainer and the dealer: only they can know who is at fault.
@@ -441,11 +450,11 @@ fn threshold(committee: &Committee) -> u64 {
 pub fn resign_message(
     committee: &Committee,
     proofs: Vec<SignedProof>,
-    terms: &Terms,
+    agreement: Agreement,
 ) -> Result<ResignMessage, RequestError> {
+    let Agreement { terms, layout } = agreement;
     terms.check()?;
-    let validator = validator_of(&proofs, terms)?;
-    old_commitments(committee, &proofs, validator).map_err(RequestError::Proofs)?;
+    let validator = validator_of(committee, &proofs, &terms)?;
     let resign = Resign {
         validator,
         fork: terms.fork,
@@ -453,6 +462,7 @@ pub fn resign_message(
         owner: terms.owner,
         nonce: terms.nonce,
         amount: terms.amount,
+        registry: Registry::of(layout),
     };
     let proofs = proofs.try_into().map_err(|_| RequestError::Proofs(Refusal::ProofCount))?;
     Ok(ResignMessage { operators: committee.to_operators(), resign, proofs })
@@ -466,8 +476,9 @@ pub fn reshare_message(
     old: &Committee,
     new: &Committee,
     proofs: Vec<SignedProof>,
-    terms: &Terms,
+    agreement: Agreement,
 ) -> Result<ReshareMessage, RequestError> {
+    let Agreement { terms, layout } = agreement;
     terms.check()?;
     if old.is_same(new) {
         return Err(RequestError::Proofs(Refusal::SameCommittee));
@@ -478,8 +489,7 @@ pub fn reshare_message(
     if needed > limits::OPERATORS {
         return Err(RequestError::TooManyOperators(needed));
     }
-    let validator = validator_of(&proofs, terms)?;
-    old_commitments(old, &proofs, validator).map_err(RequestError::Proofs)?;
+    let validator = validator_of(old, &proofs, &terms)?;
     let reshare = Reshare {
         validator,
         old_operators: old.to_operators(),
@@ -491,16 +501,28 @@ pub fn reshare_message(
         owner: terms.owner,
         nonce: terms.nonce,
         amount: terms.amount,
+        registry: Registry::of(layout),
     };
     let proofs = proofs.try_into().map_err(|_| RequestError::Proofs(Refusal::ProofCount))?;
     Ok(ReshareMessage { reshare, proofs })
 }
 
-fn validator_of(proofs: &[SignedProof], terms: &Terms) -> Result<PublicKeyBytes, RequestError> {
+/// Checks a committee's proofs as its operators will, and returns their validator.
+fn validator_of(
+    committee: &Committee,
+    proofs: &[SignedProof],
+    terms: &Terms,
+) -> Result<PublicKeyBytes, RequestError> {
     let first = proofs.first().ok_or(RequestError::Proofs(Refusal::ProofCount))?;
     let validator = first.proof.validator;
     let is_of = |proof: &SignedProof| proof.is_of(terms.owner, validator);
-    if proofs.iter().all(is_of) { Ok(validator) } else { Err(RequestError::Proofs(Refusal::OtherProof)) }
+    if !proofs.iter().all(is_of) {
+        return Err(RequestError::Proofs(Refusal::OtherProof));
+    }
+    let Err(refusal) = old_commitments(committee, proofs, validator) else { return Ok(validator) };
+    let has_proof = |member: &Member| proofs.iter().any(|proof| proof.is_signed_by(&member.key));
+    let is_of_these_keys = refusal != Refusal::ProofCount && committee.members().iter().all(has_proof);
+    Err(if is_of_these_keys { RequestError::OtherIds } else { RequestError::Proofs(refusal) })
 }
 
 /// Signs a resign or reshare request that carries the owner's signature. It goes to all operators in the
@@ -538,10 +560,10 @@ impl Resigned {
         for message in &messages {
             let ResignMessage { operators, resign, proofs } = message;
             let committee = Committee::read(operators)?;
-            let terms = resign.terms()?;
+            let agreement = resign.agreement()?;
             let participants = committee.members().to_vec();
             let id = ceremony_id(signer.text(), message, seed);
-            let mut asked = Asked::new(id, committee, terms, None, participants);
+            let mut asked = Asked::new(id, committee, agreement, None, participants);
             let key = |key: &PublicKeyBytes| {
                 PublicKey::from_bytes(key).map_err(|_| RequestError::Proofs(Refusal::ProofsDisagree))
             };
@@ -577,12 +599,13 @@ pub fn reshare(
     for message in &messages {
         let ReshareMessage { reshare, proofs } = message;
         let (old, new) = (Committee::read(&reshare.old_operators)?, Committee::read(&reshare.new_operators)?);
-        let (terms, validator) = (reshare.terms()?, reshare.validator);
+        let agreement = reshare.agreement()?;
+        let validator = reshare.validator;
         let commitments = old_commitments(&old, proofs, validator).map_err(RequestError::Proofs)?;
         let participants = old.union(&new)?;
         let id = ceremony_id(signer.text(), message, seed);
         let old = OldShares { committee: old, validator, commitments };
-        ceremonies.push(Asked::new(id, new, terms, Some(old), participants));
+        ceremonies.push(Asked::new(id, new, agreement, Some(old), participants));
     }
     let body = signed_by_owner(signer, Kind::RESHARE, messages, signature, seed)?;
     Ok((ceremonies, body))

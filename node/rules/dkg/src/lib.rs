@@ -12,8 +12,9 @@
 //! * [`operator`]: the operator's side, [`requests`]: its request validation; [`initiator`]: the other side;
 //! * [`refusal`]: why an operator rejects a request; [`fault`]: what an operator did wrong.
 //!
-//! The protocol is that of `ssv-dkg` 3.1, byte for byte. The crate reads no clock and no file, and the caller
-//! supplies all randomness except the padding that `aws-lc-rs` draws.
+//! The [`protocol`] is that of `ssv-dkg` 3.1 or 4, byte for byte; an operator's [`network`] says which. The
+//! crate reads no clock and no file, and the caller supplies all randomness except the padding that
+//! `aws-lc-rs` draws.
 #![deny(clippy::arithmetic_side_effects)]
 #![cfg_attr(test, allow(clippy::arithmetic_side_effects))]
 
@@ -23,13 +24,16 @@ mod ceremony;
 mod cipher;
 pub mod committee;
 pub mod envelope;
+mod extended;
 pub mod fault;
 pub mod initiator;
 pub mod message;
+pub mod network;
 pub mod operator;
 pub mod output;
 pub mod polynomial;
 pub mod proof;
+pub mod protocol;
 pub mod refusal;
 pub mod requests;
 pub mod terms;

@@ -6,10 +6,12 @@
 use std::fmt;
 
 use ssz_derive::{Decode, Encode};
+use types::rules::{Deployment, ShareLayout};
 use types::{Address, ByteList, Decode, ForkVersion, List, OperatorId, PublicKeyBytes, Root, SignatureBytes};
 
+use crate::extended::extended_container;
 use crate::proof::SignedProof;
-use crate::terms::{Terms, TermsError};
+use crate::terms::{Agreement, Terms, TermsError};
 
 /// An RSA public key as it is registered: base64 of PEM text.
 pub type KeyText = ByteList<2048>;
@@ -32,12 +34,12 @@ pub mod limits {
     const SIGNED: usize = 8 + KEY_TEXT;
 
     /// Bytes in a request for a new key.
-    pub const INIT: usize = ENVELOPE + 56 + COMMITTEE + 32;
+    pub const INIT: usize = ENVELOPE + 84 + COMMITTEE + 32;
     /// Bytes in a resign request.
-    pub const RESIGN: usize = ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 12 + COMMITTEE + 92 + 32 + PROOFS);
+    pub const RESIGN: usize = ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 12 + COMMITTEE + 120 + 32 + PROOFS);
     /// Bytes in a reshare request.
     pub const RESHARE: usize =
-        ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 8 + 116 + 2 * COMMITTEE + 32 + PROOFS);
+        ENVELOPE + SIGNED + VALIDATORS * (OFFSET + 8 + 144 + 2 * COMMITTEE + 32 + PROOFS);
     /// Bytes in one operator's ceremony reply.
     pub const ANSWER: usize = ENVELOPE + 12 + 4096;
     /// Bytes in a round of all replies.
@@ -245,82 +247,126 @@ pub struct Operator {
 /// The operators of a request.
 pub type Operators = List<Operator, { limits::OPERATORS }>;
 
-/// Asks for a new validator key.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Init {
-    /// Its committee, ascending.
-    pub operators: Operators,
-    /// The signing threshold.
-    pub threshold: u64,
-    /// Where the validator withdraws to.
-    pub withdrawal_credentials: ByteList<32>,
-    /// The genesis fork version of the chain.
-    pub fork: ForkVersion,
-    /// Who will register it.
-    pub owner: Address,
-    /// The owner's nonce for this validator's registration.
-    pub nonce: u64,
-    /// Gwei to deposit.
-    pub amount: u64,
+/// The contract that a validator will be registered with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Registry {
+    /// Its execution chain.
+    pub chain_id: u64,
+    /// Its address.
+    pub contract: Address,
 }
 
-/// Parameters of a resign request.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Resign {
-    /// The key.
-    pub validator: PublicKeyBytes,
-    /// As in [`Init`].
-    pub fork: ForkVersion,
-    /// As in [`Init`].
-    pub withdrawal_credentials: ByteList<32>,
-    /// As in [`Init`].
-    pub owner: Address,
-    /// As in [`Init`].
-    pub nonce: u64,
-    /// As in [`Init`].
-    pub amount: u64,
+impl Registry {
+    /// What a request for shares of this layout names.
+    #[must_use]
+    pub const fn of(layout: ShareLayout) -> Option<Self> {
+        let ShareLayout::Proven(Deployment { chain_id, contract }) = layout else { return None };
+        Some(Self { chain_id, contract })
+    }
+
+    fn layout(named: Option<Self>) -> ShareLayout {
+        let Some(Self { chain_id, contract }) = named else { return ShareLayout::Plain };
+        ShareLayout::Proven(Deployment { chain_id, contract })
+    }
 }
 
-/// A request to reshare a key to another committee.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Reshare {
-    /// The key.
-    pub validator: PublicKeyBytes,
-    /// Who has it.
-    pub old_operators: Operators,
-    /// Who gets it.
-    pub new_operators: Operators,
-    /// The old committee's threshold.
-    pub old_threshold: u64,
-    /// The new committee's threshold.
-    pub new_threshold: u64,
-    /// As in [`Init`].
-    pub fork: ForkVersion,
-    /// As in [`Init`].
-    pub withdrawal_credentials: ByteList<32>,
-    /// As in [`Init`].
-    pub owner: Address,
-    /// As in [`Init`].
-    pub nonce: u64,
-    /// As in [`Init`].
-    pub amount: u64,
+extended_container! {
+    /// Asks for a new validator key.
+    pub struct Init {
+        /// Its committee, ascending.
+        pub operators: Operators,
+        /// The signing threshold.
+        pub threshold: u64,
+        /// Where the validator withdraws to.
+        pub withdrawal_credentials: ByteList<32>,
+        /// The genesis fork version of the chain.
+        pub fork: ForkVersion,
+        /// Who will register it.
+        pub owner: Address,
+        /// The owner's nonce for this validator's registration.
+        pub nonce: u64,
+        /// Gwei to deposit.
+        pub amount: u64,
+    }
+    since version 4 {
+        /// Where it will be registered.
+        pub registry: Option<Registry>,
+    }
+}
+
+extended_container! {
+    /// Parameters of a resign request.
+    pub struct Resign {
+        /// The key.
+        pub validator: PublicKeyBytes,
+        /// As in [`Init`].
+        pub fork: ForkVersion,
+        /// As in [`Init`].
+        pub withdrawal_credentials: ByteList<32>,
+        /// As in [`Init`].
+        pub owner: Address,
+        /// As in [`Init`].
+        pub nonce: u64,
+        /// As in [`Init`].
+        pub amount: u64,
+    }
+    since version 4 {
+        /// As in [`Init`].
+        pub registry: Option<Registry>,
+    }
+}
+
+extended_container! {
+    /// A request to reshare a key to another committee.
+    pub struct Reshare {
+        /// The key.
+        pub validator: PublicKeyBytes,
+        /// Who has it.
+        pub old_operators: Operators,
+        /// Who gets it.
+        pub new_operators: Operators,
+        /// The old committee's threshold.
+        pub old_threshold: u64,
+        /// The new committee's threshold.
+        pub new_threshold: u64,
+        /// As in [`Init`].
+        pub fork: ForkVersion,
+        /// As in [`Init`].
+        pub withdrawal_credentials: ByteList<32>,
+        /// As in [`Init`].
+        pub owner: Address,
+        /// As in [`Init`].
+        pub nonce: u64,
+        /// As in [`Init`].
+        pub amount: u64,
+    }
+    since version 4 {
+        /// As in [`Init`].
+        pub registry: Option<Registry>,
+    }
 }
 
 impl Init {
-    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
-        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    pub(crate) fn agreement(&self) -> Result<Agreement, TermsError> {
+        let terms =
+            Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)?;
+        Ok(Agreement { terms, layout: Registry::layout(self.registry) })
     }
 }
 
 impl Resign {
-    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
-        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    pub(crate) fn agreement(&self) -> Result<Agreement, TermsError> {
+        let terms =
+            Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)?;
+        Ok(Agreement { terms, layout: Registry::layout(self.registry) })
     }
 }
 
 impl Reshare {
-    pub(crate) fn terms(&self) -> Result<Terms, TermsError> {
-        Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)
+    pub(crate) fn agreement(&self) -> Result<Agreement, TermsError> {
+        let terms =
+            Terms::read(self.fork, &self.withdrawal_credentials, self.owner, self.nonce, self.amount)?;
+        Ok(Agreement { terms, layout: Registry::layout(self.registry) })
     }
 }
 
@@ -356,19 +402,24 @@ pub struct SignedByOwner<T: ssz::Encode + ssz::Decode> {
     pub signature: ByteList<2048>,
 }
 
-/// An operator's output of a ceremony.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Output {
-    /// Id.
-    pub operator: OperatorId,
-    /// The ceremony.
-    pub ceremony: CeremonyId,
-    /// Partial signature of the deposit.
-    pub deposit_signature: SignatureBytes,
-    /// Partial signature of the owner and nonce.
-    pub nonce_signature: SignatureBytes,
-    /// Its share, encrypted to itself, and signed.
-    pub proof: SignedProof,
+extended_container! {
+    /// An operator's output of a ceremony.
+    pub struct Output {
+        /// Id.
+        pub operator: OperatorId,
+        /// The ceremony.
+        pub ceremony: CeremonyId,
+        /// Partial signature of the deposit.
+        pub deposit_signature: SignatureBytes,
+        /// Partial signature of the owner and nonce.
+        pub nonce_signature: SignatureBytes,
+        /// Its share, encrypted to itself, and signed.
+        pub proof: SignedProof,
+    }
+    since version 4 {
+        /// The proof of possession of that share, over the ciphertext in `proof`.
+        pub share_proof: Option<SignatureBytes>,
+    }
 }
 
 /// Joins per-validator replies, each prefixed with its length: four bytes, big-endian.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use rand::CryptoRng;
-use types::{ForkVersion, OperatorId};
+use types::OperatorId;
 
 use crate::ceremonies::Ceremonies;
 use crate::ceremony::Ceremony;
@@ -14,24 +14,26 @@ use crate::message::{
     CeremonyId, Kind, Pong, ReshareMessage, ResignMessage, ResultData, Round, SignedTransport, decode,
     join_replies, limits,
 };
+use crate::network::Network;
 use crate::refusal::Refusal;
 use crate::requests::Approved;
 
 /// An operator that takes part in ceremonies. No `Debug`.
 ///
-/// The caller passes the time of a monotonic clock. No lock is held while anything is computed.
+/// The caller passes the time: `now` of a monotonic clock, and `unix_seconds` for the fork. No lock is held while anything is computed.
 pub struct Operator {
     pub(crate) id: OperatorId,
     pub(crate) signer: Signer,
-    pub(crate) chain: Option<ForkVersion>,
+    pub(crate) network: Network,
     ceremonies: Mutex<Ceremonies>,
 }
 
 impl Operator {
-    /// An operator with its registered key. With a chain, requests for another are refused.
+    /// An operator with its registered key. The signer's version is announced while the network needs that
+    /// major version, and our own otherwise.
     #[must_use]
-    pub fn new(id: OperatorId, signer: Signer, chain: Option<ForkVersion>) -> Self {
-        Self { id, signer, chain, ceremonies: Mutex::default() }
+    pub fn new(id: OperatorId, signer: Signer, network: Network) -> Self {
+        Self { id, signer, network, ceremonies: Mutex::default() }
     }
 
     /// Its id.
@@ -43,14 +45,16 @@ impl Operator {
         self.ceremonies.lock()
     }
 
-    /// The answer to a ping.
+    /// The answer to a ping. `chain_id` is that of the execution client, if it answers.
     ///
     /// # Errors
     /// [`Refusal::Failed`].
-    pub fn pong(&self, is_chain_connected: bool) -> Result<Vec<u8>, Refusal> {
+    pub fn pong(&self, chain_id: Option<u64>, unix_seconds: u64) -> Result<Vec<u8>, Refusal> {
         let key = self.signer.text().clone();
-        let pong = Pong { id: self.id, key, multisig: true, is_chain_connected };
-        self.signer.message(Kind::PONG, CeremonyId::default(), &pong).map_err(|_| Refusal::Failed)
+        let pong = Pong { id: self.id, key, multisig: true, is_chain_connected: chain_id.is_some() };
+        let served = self.network.protocol(chain_id, unix_seconds).map(|served| self.signer.speaking(served));
+        let signer = served.as_ref().unwrap_or(&self.signer);
+        signer.message(Kind::PONG, CeremonyId::default(), &pong).map_err(|_| Refusal::Failed)
     }
 
     /// Begins a ceremony, and frees its entry if that fails.
@@ -79,8 +83,14 @@ impl Operator {
     ///
     /// # Errors
     /// [`Refusal`].
-    pub fn init(&self, body: &[u8], now: Duration, rng: &mut dyn CryptoRng) -> Result<Vec<u8>, Refusal> {
-        let request = self.read_init(body)?;
+    pub fn init(
+        &self,
+        body: &[u8],
+        now: Duration,
+        unix_seconds: u64,
+        rng: &mut dyn CryptoRng,
+    ) -> Result<Vec<u8>, Refusal> {
+        let request = self.read_init(body, unix_seconds)?;
         self.begin(request.id(), now, || self.join(request, rng))
     }
 

@@ -7,6 +7,7 @@ use crypto::owner_nonce;
 use crypto::rsa::{RSA_LEN, RsaError};
 use crypto::threshold::{Coefficients, recombine};
 use rand::CryptoRng;
+use types::rules::ShareLayout;
 use types::{ByteList, OperatorId, PublicKeyBytes, Root, SignatureBytes, TreeHash};
 use zeroize::Zeroizing;
 
@@ -15,17 +16,18 @@ use crate::envelope::Signer;
 use crate::fault::{Failure, Fault};
 use crate::message::{CeremonyId, Output};
 use crate::proof::{Proof, SignedProof};
-use crate::terms::Terms;
+use crate::terms::{Agreement, Terms};
 
-/// Builds an operator's output: its partial signatures and its share's proof.
+/// Builds an operator's output: its partial signatures and its share's proofs.
 pub(crate) fn build(
     signer: &Signer,
     operator: OperatorId,
     ceremony: CeremonyId,
     share: &SecretKey,
     validator: PublicKeyBytes,
-    terms: &Terms,
+    agreement: &Agreement,
 ) -> Result<Output, RsaError> {
+    let terms = &agreement.terms;
     let mut digits = Zeroizing::new([0; 64]);
     hex::encode_to_slice(*share.to_be_bytes(), digits.as_mut_slice()).map_err(|_| RsaError::Library)?;
     let encrypted = signer.key().public_key().encrypt(digits.as_slice())?;
@@ -36,12 +38,14 @@ pub(crate) fn build(
         owner: terms.owner,
     };
     let signature = signer.key().sign_pss(proof.tree_hash_root().as_slice())?;
+    let subject = agreement.proof_subject(validator);
     Ok(Output {
         operator,
         ceremony,
         deposit_signature: sign(share, terms.deposit_signing_root(validator)),
         nonce_signature: owner_nonce::sign(share, &terms.owner, terms.nonce),
         proof: SignedProof { proof, signature },
+        share_proof: subject.map(|subject| subject.prove(operator, share, encrypted.as_slice())),
     })
 }
 
@@ -54,6 +58,8 @@ pub struct Validator {
     pub committee: Committee,
     /// The agreed terms.
     pub terms: Terms,
+    /// The layout of its registration.
+    pub layout: ShareLayout,
     /// The validator's key.
     pub key: PublicKeyBytes,
     /// Its signature for the deposit.
@@ -62,13 +68,15 @@ pub struct Validator {
     pub nonce_signature: SignatureBytes,
     /// The proofs, in the order of the committee; the shares are in them.
     pub proofs: Vec<SignedProof>,
+    /// The shares' proofs of possession, in the same order; none if the layout has none.
+    pub share_proofs: Vec<SignatureBytes>,
 }
 
 /// The values that all outputs must match, derived from the commitments.
 pub(crate) struct Expected<'c> {
     pub ceremony: CeremonyId,
     pub committee: &'c Committee,
-    pub terms: &'c Terms,
+    pub agreement: &'c Agreement,
     pub validator: PublicKey,
     /// In the order of the committee.
     pub share_keys: Vec<PublicKey>,
@@ -83,6 +91,7 @@ impl Expected<'_> {
             return Err(Failure::without_blame("operator outputs are missing"));
         }
         let key = self.validator.to_bytes();
+        let Agreement { terms, layout } = *self.agreement;
         for ((output, member), share_key) in outputs.iter().zip(members).zip(&self.share_keys) {
             let proof = &output.proof.proof;
             let fault = if output.operator != member.id {
@@ -93,30 +102,47 @@ impl Expected<'_> {
                 Some(Fault::ValidatorKey(proof.validator))
             } else if proof.share_key != share_key.to_bytes() {
                 Some(Fault::ShareKey(proof.share_key))
-            } else if proof.owner != self.terms.owner {
+            } else if proof.owner != terms.owner {
                 Some(Fault::Owner(proof.owner))
             } else if proof.encrypted_share.len() != RSA_LEN {
                 Some(Fault::EncryptedShare)
             } else if !output.proof.is_signed_by(&member.key) {
                 Some(Fault::ProofSignature)
             } else {
-                None
+                self.check_share_proof(output, share_key).err()
             };
             fault.into_iter().for_each(|fault| failure.blame(member.id, fault));
         }
         failure.or(())?;
-        let deposit = self.terms.deposit_signing_root(key);
-        let nonce = owner_nonce::message(&self.terms.owner, self.terms.nonce);
+        let deposit = terms.deposit_signing_root(key);
+        let nonce = owner_nonce::message(&terms.owner, terms.nonce);
         let [deposit_signature, nonce_signature] = self.recombine([deposit, nonce], &outputs, rng)?;
         Ok(Validator {
             ceremony: self.ceremony,
             committee: self.committee.clone(),
-            terms: *self.terms,
+            terms,
+            layout,
             key,
             deposit_signature,
             nonce_signature,
+            share_proofs: outputs.iter().filter_map(|output| output.share_proof).collect(),
             proofs: outputs.into_iter().map(|output| output.proof).collect(),
         })
+    }
+
+    /// Checks that an output has a valid proof of possession if the layout needs one, and else none.
+    fn check_share_proof(&self, output: &Output, share_key: &PublicKey) -> Result<(), Fault> {
+        let proof = &output.proof.proof;
+        match (self.agreement.proof_subject(proof.validator), output.share_proof) {
+            (None, None) => Ok(()),
+            (None, Some(_)) => Err(Fault::Malformed("a result of version 4".to_owned())),
+            (Some(_), None) => Err(Fault::ShareProof),
+            (Some(subject), Some(signature)) => {
+                let message = subject.message(output.operator, &proof.share_key, &proof.encrypted_share);
+                let signature = Signature::from_bytes(&signature).map_err(|_| Fault::ShareProof)?;
+                if verify(share_key, message, &signature) { Ok(()) } else { Err(Fault::ShareProof) }
+            }
+        }
     }
 
     /// Batch-verifies and combines the partial signatures; blames any invalid one's signer.

@@ -1,9 +1,11 @@
 //! Why an operator rejects an initiator's request.
 
+use types::rules::Deployment;
 use types::{Address, ByteList, Encode, ForkVersion, OperatorId};
 
 use crate::committee::CommitteeError;
 use crate::message::{ErrorText, Malformed};
+use crate::protocol::Protocol;
 use crate::terms::TermsError;
 
 /// The error text for initiators when the real reason is withheld: it may concern a secret.
@@ -18,7 +20,7 @@ pub enum Refusal {
     /// A message of the wrong kind for this endpoint.
     #[error("unexpected message of type {0}")]
     Kind(u64),
-    /// The versions are not [compatible](crate::envelope::is_compatible).
+    /// The versions are not [compatible](crate::protocol::is_compatible).
     #[error(
         "wrong version: remote {theirs} local {ours}; in Capstan, set the version with --protocol-version or dkg.protocol_version"
     )]
@@ -28,6 +30,12 @@ pub enum Refusal {
         /// Our version.
         ours: String,
     },
+    /// The network needs the other major version at this time.
+    #[error("wrong version: this network needs {} of the protocol {}", .0, .0.period())]
+    Protocol(Protocol),
+    /// The request has the fields of another major version than it announces.
+    #[error("malformed request or version mismatch: the request does not have the fields of {0}")]
+    Fields(Protocol),
     /// The initiator's key or signature is invalid.
     #[error("invalid initiator signature")]
     Signature,
@@ -47,6 +55,30 @@ pub enum Refusal {
         theirs: ForkVersion,
         /// The operator's.
         ours: ForkVersion,
+    },
+    /// The request is for another contract or execution chain.
+    #[error(
+        "wrong network: the request is for contract {} on chain {}, this operator serves {} on chain {}",
+        .theirs.contract, .theirs.chain_id, .ours.contract, .ours.chain_id
+    )]
+    Deployment {
+        /// The request's.
+        theirs: Deployment,
+        /// The operator's.
+        ours: Deployment,
+    },
+    /// Requests for several contracts at once.
+    #[error("the request has validators of multiple networks: send one request per network")]
+    Networks,
+    /// The operator's execution client is on another chain, where the owner may be somebody else.
+    #[error(
+        "wrong network: the request is for chain {theirs}, this operator's execution client is on chain {ours}"
+    )]
+    ChainId {
+        /// The request's.
+        theirs: u64,
+        /// The execution client's.
+        ours: u64,
     },
     /// The committee does not have this operator, or with another id or key.
     #[error("operator {0} is not listed in the request, or is listed with a different key")]

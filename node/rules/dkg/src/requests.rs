@@ -7,12 +7,13 @@ use crypto::field::Scalar;
 use crypto::rsa::OperatorPublicKey;
 use crypto::shamir;
 use rand::CryptoRng;
-use types::{Address, ByteList, Encode, ForkVersion, OperatorId, PublicKeyBytes};
+use types::rules::ShareLayout;
+use types::{Address, ByteList, Encode, OperatorId, PublicKeyBytes};
 use zeroize::Zeroizing;
 
 use crate::ceremony::{Ceremony, OldShares};
 use crate::committee::{Committee, Member};
-use crate::envelope::{ceremony_id, is_compatible, owner_hash};
+use crate::envelope::{ceremony_id, owner_hash};
 use crate::message::{
     CeremonyId, Exchange, Hash, Init, KeyText, Kind, ReshareMessage, ResignMessage, SignedByOwner,
     SignedTransport, decode, limits, printable,
@@ -21,15 +22,16 @@ use crate::operator::Operator;
 use crate::output;
 use crate::polynomial::through;
 use crate::proof::SignedProof;
+use crate::protocol::{Protocol, is_compatible};
 use crate::refusal::Refusal;
-use crate::terms::Terms;
+use crate::terms::{Agreement, TermsError};
 
 /// A validated request for a new key.
 pub(crate) struct InitRequest {
     id: CeremonyId,
     initiator: OperatorPublicKey,
     committee: Committee,
-    terms: Terms,
+    agreement: Agreement,
 }
 
 /// A resign or reshare request whose owner signature is unchecked; see [`Self::approve`].
@@ -38,6 +40,7 @@ pub struct OwnerRequest<T> {
     initiator: OperatorPublicKey,
     initiator_text: KeyText,
     owner: Address,
+    layout: ShareLayout,
     hash: Hash,
     signature: Vec<u8>,
     messages: Vec<T>,
@@ -48,6 +51,41 @@ pub struct Approved<T> {
     id: CeremonyId,
     initiator: OperatorPublicKey,
     message: T,
+}
+
+/// What resign and reshare messages have in common.
+trait OwnerMessage: types::Decode + Encode {
+    fn agreement(&self) -> Result<Agreement, TermsError>;
+    fn validator(&self) -> PublicKeyBytes;
+    fn proofs(&self) -> &[SignedProof];
+}
+
+impl OwnerMessage for ResignMessage {
+    fn agreement(&self) -> Result<Agreement, TermsError> {
+        self.resign.agreement()
+    }
+
+    fn validator(&self) -> PublicKeyBytes {
+        self.resign.validator
+    }
+
+    fn proofs(&self) -> &[SignedProof] {
+        &self.proofs
+    }
+}
+
+impl OwnerMessage for ReshareMessage {
+    fn agreement(&self) -> Result<Agreement, TermsError> {
+        self.reshare.agreement()
+    }
+
+    fn validator(&self) -> PublicKeyBytes {
+        self.reshare.validator
+    }
+
+    fn proofs(&self) -> &[SignedProof] {
+        &self.proofs
+    }
 }
 
 impl Operator {
@@ -62,9 +100,10 @@ impl Operator {
         if signed.message.kind != kind {
             return Err(Refusal::Kind(signed.message.kind.0));
         }
-        if !is_compatible(&signed.message.version, self.signer.version()) {
-            let (theirs, ours) = (printable(&signed.message.version), printable(self.signer.version()));
-            return Err(Refusal::Version { theirs, ours });
+        let theirs = &signed.message.version;
+        let ours = self.signer.speaking(Protocol::of_version(theirs));
+        if !is_compatible(theirs, ours.version()) {
+            return Err(Refusal::Version { theirs: printable(theirs), ours: printable(ours.version()) });
         }
         let initiator = str::from_utf8(&signed.signer).ok().and_then(|text| text.parse().ok());
         let initiator: OperatorPublicKey = initiator.ok_or(Refusal::Signature)?;
@@ -74,11 +113,18 @@ impl Operator {
         Ok((signed, initiator))
     }
 
-    fn check_chain(&self, theirs: ForkVersion) -> Result<(), Refusal> {
-        match self.chain {
-            Some(ours) if ours != theirs => Err(Refusal::Chain { theirs, ours }),
-            Some(_) | None => Ok(()),
+    /// Checks that a request has the fields of the version that it announces, and that we serve it.
+    fn check_served(
+        &self,
+        signed: &SignedTransport,
+        agreement: &Agreement,
+        unix_seconds: u64,
+    ) -> Result<(), Refusal> {
+        let announced = Protocol::of_version(&signed.message.version);
+        if agreement.protocol() != announced {
+            return Err(Refusal::Fields(announced));
         }
+        self.network.check(agreement, unix_seconds)
     }
 
     /// Fails unless our id and key are in `members`.
@@ -92,16 +138,16 @@ impl Operator {
     ///
     /// # Errors
     /// [`Refusal`].
-    pub(crate) fn read_init(&self, body: &[u8]) -> Result<InitRequest, Refusal> {
+    pub(crate) fn read_init(&self, body: &[u8], unix_seconds: u64) -> Result<InitRequest, Refusal> {
         let (signed, initiator) = self.open(body, limits::INIT, Kind::INIT)?;
         let init: Init = decode(&signed.message.data, limits::INIT)?;
-        let terms = init.terms()?;
-        self.check_chain(terms.fork)?;
+        let agreement = init.agreement()?;
+        self.check_served(&signed, &agreement, unix_seconds)?;
         let committee = Committee::read(&init.operators)?;
         check_threshold(&committee, init.threshold)?;
         self.check_member(committee.members())?;
         let id = ceremony_id(&signed.signer, &init, signed.message.identifier);
-        Ok(InitRequest { id, initiator, committee, terms })
+        Ok(InitRequest { id, initiator, committee, agreement })
     }
 
     /// Joins a ceremony for a new validator key.
@@ -113,15 +159,16 @@ impl Operator {
         request: InitRequest,
         rng: &mut dyn CryptoRng,
     ) -> Result<(Ceremony, Vec<u8>), Refusal> {
-        let InitRequest { id, initiator, committee, terms } = request;
-        let (key, reply) = self.exchange(id, Kind::EXCHANGE, &[], rng)?;
-        Ok((Ceremony::joined(id, initiator, terms, committee, None, None, key), reply))
+        let InitRequest { id, initiator, committee, agreement } = request;
+        let (key, reply) = self.exchange(id, agreement.protocol(), Kind::EXCHANGE, &[], rng)?;
+        Ok((Ceremony::joined(id, initiator, agreement, committee, None, None, key), reply))
     }
 
     /// Makes a ceremony key and its exchange message.
     fn exchange(
         &self,
         id: CeremonyId,
+        protocol: Protocol,
         kind: Kind,
         commitments: &[PublicKey],
         rng: &mut dyn CryptoRng,
@@ -133,7 +180,8 @@ impl Operator {
             key: ByteList::try_from(key.public_key().to_bytes().0.as_slice()).unwrap_or_default(),
             commitments: ByteList::new(commitments).map_err(|_| Refusal::Failed)?,
         };
-        let reply = self.signer.message(kind, id, &exchange).map_err(|_| Refusal::Failed)?;
+        let reply =
+            self.signer.speaking(protocol).message(kind, id, &exchange).map_err(|_| Refusal::Failed)?;
         Ok((key, reply))
     }
 
@@ -141,40 +189,49 @@ impl Operator {
     ///
     /// # Errors
     /// [`Refusal`].
-    pub fn read_resign(&self, body: &[u8]) -> Result<OwnerRequest<ResignMessage>, Refusal> {
-        self.read_owner_request(body, limits::RESIGN, Kind::RESIGN, |message: &ResignMessage| {
-            (message.resign.owner, message.resign.validator, &message.proofs)
-        })
+    pub fn read_resign(
+        &self,
+        body: &[u8],
+        unix_seconds: u64,
+    ) -> Result<OwnerRequest<ResignMessage>, Refusal> {
+        self.read_owner_request(body, limits::RESIGN, Kind::RESIGN, unix_seconds)
     }
 
     /// Parses a reshare request. The caller must then verify the owner's signature.
     ///
     /// # Errors
     /// [`Refusal`].
-    pub fn read_reshare(&self, body: &[u8]) -> Result<OwnerRequest<ReshareMessage>, Refusal> {
-        self.read_owner_request(body, limits::RESHARE, Kind::RESHARE, |message: &ReshareMessage| {
-            (message.reshare.owner, message.reshare.validator, &message.proofs)
-        })
+    pub fn read_reshare(
+        &self,
+        body: &[u8],
+        unix_seconds: u64,
+    ) -> Result<OwnerRequest<ReshareMessage>, Refusal> {
+        self.read_owner_request(body, limits::RESHARE, Kind::RESHARE, unix_seconds)
     }
 
     /// Parses a request. All validators and proofs must have one owner: a signature must not unlock another's
-    /// keys.
-    fn read_owner_request<T: types::Decode + Encode>(
+    /// keys. And they must have one network, since the signature is checked on one chain.
+    fn read_owner_request<T: OwnerMessage>(
         &self,
         body: &[u8],
         limit: usize,
         kind: Kind,
-        of: impl Fn(&T) -> (Address, PublicKeyBytes, &[SignedProof]),
+        unix_seconds: u64,
     ) -> Result<OwnerRequest<T>, Refusal> {
         let (signed, initiator) = self.open(body, limit, kind)?;
         let request: SignedByOwner<T> = decode(&signed.message.data, limit)?;
-        let (owner, ..) = request.messages.first().map(&of).ok_or(Refusal::Empty)?;
+        let first = request.messages.first().ok_or(Refusal::Empty)?.agreement()?;
+        self.check_served(&signed, &first, unix_seconds)?;
+        let owner = first.terms.owner;
         for message in &request.messages {
-            let (other, validator, proofs) = of(message);
-            if other != owner {
+            let Agreement { terms, layout } = message.agreement()?;
+            if terms.owner != owner {
                 return Err(Refusal::Owners(owner));
             }
-            if !proofs.iter().all(|proof| proof.is_of(owner, validator)) {
+            if terms.fork != first.terms.fork || layout != first.layout {
+                return Err(Refusal::Networks);
+            }
+            if !message.proofs().iter().all(|proof| proof.is_of(owner, message.validator())) {
                 return Err(Refusal::OtherProof);
             }
         }
@@ -183,6 +240,7 @@ impl Operator {
             initiator,
             initiator_text: signed.signer,
             owner,
+            layout: first.layout,
             hash: owner_hash(&request.messages),
             signature: request.signature.to_vec(),
             messages: request.messages.into_vec(),
@@ -195,15 +253,15 @@ impl Operator {
     /// [`Refusal`].
     pub(crate) fn sign_anew(&self, request: Approved<ResignMessage>) -> Result<(Ceremony, Vec<u8>), Refusal> {
         let Approved { id, initiator, message: ResignMessage { operators, resign, proofs } } = request;
-        let terms = resign.terms()?;
-        self.check_chain(resign.fork)?;
+        let agreement = resign.agreement()?;
         let committee = Committee::read(&operators)?;
         self.check_member(committee.members())?;
         let share = self.own_share(&committee, &proofs)?.ok_or(Refusal::NotAMember(self.id))?;
-        let made = output::build(&self.signer, self.id, id, &share, resign.validator, &terms);
+        let made = output::build(&self.signer, self.id, id, &share, resign.validator, &agreement);
         let made = made.map_err(|_| Refusal::Failed)?;
-        let reply = self.signer.message(Kind::OUTPUT, id, &made).map_err(|_| Refusal::Failed)?;
-        Ok((Ceremony::over(id, initiator, terms, committee), reply))
+        let signer = self.signer.speaking(agreement.protocol());
+        let reply = signer.message(Kind::OUTPUT, id, &made).map_err(|_| Refusal::Failed)?;
+        Ok((Ceremony::over(id, initiator, agreement, committee), reply))
     }
 
     /// Decrypts our share; `None` if we are not in `committee`.
@@ -231,8 +289,7 @@ impl Operator {
         rng: &mut dyn CryptoRng,
     ) -> Result<(Ceremony, Vec<u8>), Refusal> {
         let Approved { id, initiator, message: ReshareMessage { reshare, proofs } } = request;
-        let terms = reshare.terms()?;
-        self.check_chain(reshare.fork)?;
+        let agreement = reshare.agreement()?;
         let old = Committee::read(&reshare.old_operators)?;
         let committee = Committee::read(&reshare.new_operators)?;
         check_threshold(&old, reshare.old_threshold)?;
@@ -243,9 +300,10 @@ impl Operator {
         self.check_member(&old.union(&committee)?)?;
         let commitments = old_commitments(&old, &proofs, reshare.validator)?;
         let share = self.own_share(&old, &proofs)?;
-        let (key, reply) = self.exchange(id, Kind::RESHARE_EXCHANGE, &commitments, rng)?;
+        let (key, reply) =
+            self.exchange(id, agreement.protocol(), Kind::RESHARE_EXCHANGE, &commitments, rng)?;
         let old = OldShares { validator: reshare.validator, committee: old, commitments };
-        Ok((Ceremony::joined(id, initiator, terms, committee, Some(old), share, key), reply))
+        Ok((Ceremony::joined(id, initiator, agreement, committee, Some(old), share, key), reply))
     }
 }
 
@@ -297,6 +355,12 @@ impl<T: Encode> OwnerRequest<T> {
     /// The required signer.
     pub fn owner(&self) -> Address {
         self.owner
+    }
+
+    /// The chain on which the owner's signature must hold. A request of version 3 names none.
+    pub fn chain_id(&self) -> Option<u64> {
+        let ShareLayout::Proven(deployment) = self.layout else { return None };
+        Some(deployment.chain_id)
     }
 
     /// The hash that the owner must have signed.

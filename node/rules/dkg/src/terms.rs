@@ -1,10 +1,14 @@
 //! A validator's terms: its owner, withdrawal credentials and deposit amount. Its deposit data is derived
 //! from them.
 
+use crypto::share_proof::ProofSubject;
 use serde::{Deserialize, Serialize};
 use tree_hash_derive::TreeHash;
+use types::rules::ShareLayout;
 use types::signing::{BeaconDomainType, compute_domain, signing_root};
 use types::{Address, ByteList, ForkVersion, PublicKeyBytes, Root, SignatureBytes, TreeHash};
+
+use crate::protocol::Protocol;
 
 /// The least that the deposit contract takes, in gwei: 1 ether.
 pub const LEAST_DEPOSIT: u64 = 1_000_000_000;
@@ -47,6 +51,27 @@ pub struct Terms {
     pub nonce: u64,
     /// Gwei to deposit.
     pub amount: u64,
+}
+
+/// What a ceremony is held for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Agreement {
+    /// The validator's terms.
+    pub terms: Terms,
+    /// The layout of its registration, which decides the protocol.
+    pub layout: ShareLayout,
+}
+
+impl Agreement {
+    pub(crate) const fn protocol(&self) -> Protocol {
+        Protocol::of_layout(self.layout)
+    }
+
+    /// What the shares' proofs of possession name; `None` if the layout has none.
+    pub(crate) const fn proof_subject(&self, validator: PublicKeyBytes) -> Option<ProofSubject> {
+        let ShareLayout::Proven(deployment) = self.layout else { return None };
+        Some(ProofSubject { deployment, owner: self.terms.owner, nonce: self.terms.nonce, validator })
+    }
 }
 
 /// Why terms are invalid.

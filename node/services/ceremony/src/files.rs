@@ -77,11 +77,14 @@ impl ValidatorFiles {
             owner_address: terms.owner,
             public_key: *key,
             operators: committee.members().iter().map(operator).collect(),
+            layout: validator.layout,
         };
+        let mut shares_data = ShareBlob::join(&validator.nonce_signature, &share_keys, &encrypted);
+        shares_data.extend(validator.share_proofs.iter().flat_map(|proof| proof.0));
         let payload = Payload {
             public_key: *key,
             operator_ids: committee.ids().collect(),
-            shares_data: ShareBlob::join(&validator.nonce_signature, &share_keys, &encrypted).into(),
+            shares_data: shares_data.into(),
         };
         Self {
             deposit: terms.deposit(*key, validator.deposit_signature, network),
@@ -116,7 +119,7 @@ impl ValidatorFiles {
         let encrypted: Vec<_> = self.proofs.iter().map(encrypted_share).collect();
         let signature = ShareBlob::split(&payload.shares_data, self.proofs.len());
         let is_same = signature.is_some_and(|ShareBlob { signature, .. }| {
-            ShareBlob::join(&signature, &share_keys, &encrypted) == payload.shares_data.as_ref()
+            payload.shares_data.starts_with(&ShareBlob::join(&signature, &share_keys, &encrypted))
         });
         if is_same { Ok(()) } else { Err(MadeError::OtherShares) }
     }
@@ -130,7 +133,13 @@ fn encrypted_share(proof: &SignedProof) -> [u8; RSA_LEN] {
 /// One validator's key shares as a file of their own.
 #[must_use]
 pub fn keyshares(made: &ValidatorFiles) -> Keyshares {
-    Keyshares::new(vec![made.shares.clone()], unix_millis())
+    Keyshares::new(vec![made.shares.clone()], as_go_writes(unix_millis()))
+}
+
+/// A time that does not end in 0. Go drops such digits, and an operator of `ssv-dkg` 4 refuses a file that it
+/// would not write back byte for byte.
+const fn as_go_writes(unix_millis: u64) -> u64 {
+    unix_millis | 1
 }
 
 /// Checks, before any operator is contacted, that directories can be made in `parent`. Leaves nothing behind.

@@ -12,6 +12,7 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use common::time::unix_seconds;
 use dkg::message::{ReshareMessage, ResultData, limits};
 use dkg::operator::Operator;
 use dkg::proof::SignedProof;
@@ -21,6 +22,7 @@ use dkg::terms::Deposit;
 use keyshares::Keyshares;
 use parking_lot::Mutex;
 use rand::Rng;
+use staking::chain::ChainError;
 use staking::chain::accounts::Accounts;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -57,7 +59,7 @@ pub struct Handler {
     /// Limits concurrent execution client calls: an owner can be a contract that is slow to reply.
     chain_calls: Semaphore,
     replays: ReplayCache,
-    chain_check: tokio::sync::Mutex<Option<(Instant, bool)>>,
+    chain_check: tokio::sync::Mutex<Option<(Instant, Option<u64>)>>,
     began: Instant,
 }
 
@@ -163,19 +165,19 @@ impl Handler {
         let rng = rand::rng;
         match route {
             Route::HealthCheck => {
-                let is_connected = self.is_chain_connected().await;
-                self.compute(move |handler| Ok(handler.operator.pong(is_connected)?)).await
+                let chain_id = self.connected_chain().await;
+                self.compute(move |handler| Ok(handler.operator.pong(chain_id, unix_seconds())?)).await
             }
             Route::Init => {
                 self.compute(move |handler| {
-                    Ok(handler.operator.init(&body, handler.began.elapsed(), &mut rng())?)
+                    Ok(handler.operator.init(&body, handler.began.elapsed(), unix_seconds(), &mut rng())?)
                 })
                 .await
             }
             Route::Dkg => self.compute(move |handler| handler.round(&body)).await,
             Route::Results => self.compute(move |handler| handler.store_results(&body)).await,
             Route::Resign => {
-                let read = move |handler: &Self| Ok(handler.operator.read_resign(&body)?);
+                let read = move |handler: &Self| Ok(handler.operator.read_resign(&body, unix_seconds())?);
                 let request = Arc::clone(&self).compute(read).await?;
                 self.admit_validators(from, route, request.validators())?;
                 self.check_owner(&request).await?;
@@ -184,7 +186,7 @@ impl Handler {
                     .await
             }
             Route::Reshare => {
-                let read = move |handler: &Self| Ok(handler.operator.read_reshare(&body)?);
+                let read = move |handler: &Self| Ok(handler.operator.read_reshare(&body, unix_seconds())?);
                 let request = Arc::clone(&self).compute(read).await?;
                 self.admit_validators(from, route, request.validators())?;
                 self.check_owner(&request).await?;
@@ -227,12 +229,21 @@ impl Handler {
         Ok(reply.body)
     }
 
+    /// The execution clients to ask about a request. A contract's answer on one chain says nothing about the
+    /// owner of that address on another.
+    fn accounts_for<T: types::Encode>(&self, request: &OwnerRequest<T>) -> Accounts {
+        request.chain_id().map_or_else(|| self.accounts.clone(), |chain_id| self.accounts.on_chain(chain_id))
+    }
+
     async fn check_owner<T: types::Encode>(&self, request: &OwnerRequest<T>) -> Result<(), RequestError> {
         let owner = request.owner();
         let _turn = self.chain_calls.acquire().await.map_err(|_| RequestError::Refused(Refusal::Failed))?;
-        match self.accounts.signed(owner, request.hash(), request.signature()).await {
+        match self.accounts_for(request).signed(owner, request.hash(), request.signature()).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(Refusal::NotTheOwner(owner).into()),
+            Err(ChainError::OtherChain { expected, found, .. }) => {
+                Err(Refusal::ChainId { theirs: expected, ours: found }.into())
+            }
             Err(error) => {
                 tracing::warn!(%owner, "cannot check an owner's signature: {error}");
                 Err(Refusal::NoChain.into())
@@ -243,7 +254,7 @@ impl Handler {
     /// An owner may have signed a false list of keys, and a share that is dealt cannot be taken back.
     async fn check_new_operators(&self, request: &OwnerRequest<ReshareMessage>) -> Result<(), RequestError> {
         let _turn = self.chain_calls.acquire().await.map_err(|_| RequestError::Refused(Refusal::Failed))?;
-        match self.accounts.unregistered(&request.new_operators()).await {
+        match self.accounts_for(request).unregistered(&request.new_operators()).await {
             Ok(None) => Ok(()),
             Ok(Some(id)) => Err(Refusal::UnverifiedKey(id).into()),
             Err(error) => {
@@ -253,17 +264,17 @@ impl Handler {
         }
     }
 
-    /// Whether the execution client responds; cached, however often initiators ping.
-    async fn is_chain_connected(&self) -> bool {
+    /// The execution client's chain, if it responds; cached, however often initiators ping.
+    async fn connected_chain(&self) -> Option<u64> {
         let mut chain_check = self.chain_check.lock().await;
-        if let Some((when, is_connected)) = *chain_check
+        if let Some((when, chain_id)) = *chain_check
             && when.elapsed() < CHAIN_CHECK_TTL
         {
-            return is_connected;
+            return chain_id;
         }
-        let is_connected = self.accounts.is_reachable().await;
-        *chain_check = Some((Instant::now(), is_connected));
-        is_connected
+        let chain_id = self.accounts.reachable_chain().await;
+        *chain_check = Some((Instant::now(), chain_id));
+        chain_id
     }
 
     /// Saves the files of a ceremony we took part in.
@@ -301,6 +312,7 @@ fn parse_results(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
     let deposit: Deposit = serde_json::from_slice(&results.deposit_data).context(files::DEPOSITS)?;
     let shares: Keyshares = serde_json::from_slice(&results.keyshares).context(files::KEYSHARES)?;
     let proofs: Vec<SignedProof> = serde_json::from_slice(&results.proofs).context(files::PROOFS)?;
+    shares.check_version().context(files::KEYSHARES)?;
     let mut shares = shares.shares;
     let Some(item) = shares.pop() else { bail!("no validator in {}", files::KEYSHARES) };
     ensure!(shares.is_empty(), "more than one validator in {}", files::KEYSHARES);
@@ -358,7 +370,7 @@ mod tests {
     async fn work_keeps_its_core_when_nobody_waits_for_it() {
         let key = OperatorPrivateKey::generate().unwrap();
         let signer = dkg::envelope::Signer::new(key, crate::version(crate::VERSION).unwrap());
-        let operator = Operator::new(types::OperatorId(1), signer, None);
+        let operator = Operator::new(types::OperatorId(1), signer, dkg::network::Network::default());
         let handler =
             Arc::new(Handler::new(operator, Accounts::new(Vec::new(), None), PathBuf::from("none"), 2));
         let all = handler.cores.available_permits();

@@ -13,7 +13,8 @@ use dkg::fault::{Failure, Fault};
 use dkg::initiator::{self, Answer, Answers, Asked, Resigned, split_answers};
 use dkg::message::{CeremonyId, ReshareMessage, ResignMessage, limits};
 use dkg::output::Validator;
-use dkg::terms::Terms;
+use dkg::protocol::Protocol;
+use dkg::terms::{Agreement, Terms};
 use futures::future::join_all;
 use futures::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use parking_lot::Mutex;
@@ -21,12 +22,13 @@ use rand::Rng;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 use types::OperatorId;
+use types::rules::ShareLayout;
 
 use super::client::{Operators, RESULT_TIMEOUT, RETRY_PAUSE, TIMEOUT};
 use super::files::{self, ValidatorFiles};
 use super::pace::{CEREMONIES_PER_RETRY, DEALING_AT_ONCE, DealTimings, TRIES, is_retryable};
+use super::version;
 use super::versions::Versions;
-use super::{VERSION, version};
 
 /// The initiator.
 pub struct Initiator<'o> {
@@ -34,6 +36,8 @@ pub struct Initiator<'o> {
     /// Signs requests, with a key generated for this run.
     signer: Signer,
     versions: Versions,
+    /// The layout of the shares to make.
+    layout: ShareLayout,
     /// Max concurrent ceremonies.
     at_once: NonZeroUsize,
     /// Deal permits.
@@ -59,13 +63,14 @@ fn random_ceremony_id() -> CeremonyId {
 
 impl<'o> Initiator<'o> {
     /// Generates a key for this run, and queries the operators' versions. Unless a version is `given`,
-    /// announces that of `committee`, the share holders.
+    /// announces that of `committee`, the share holders, if it makes shares of this `layout`.
     ///
     /// # Errors
     /// Key generation fails, or a bad version.
     pub async fn new(
         operators: &'o Operators,
         committee: &Committee,
+        layout: ShareLayout,
         given: Option<&str>,
         at_once: NonZeroUsize,
         network: String,
@@ -74,11 +79,13 @@ impl<'o> Initiator<'o> {
         let key =
             OperatorPrivateKey::generate().context("cannot generate the initiator key for this ceremony")?;
         let needed: Vec<_> = committee.ids().collect();
-        let versions = Versions::agree(given, operators.versions().await, &needed);
+        let protocol = Protocol::of_layout(layout);
+        let versions = Versions::agree(protocol, given, operators.versions().await, &needed);
         if given.is_none() && !versions.is_known() {
             out.note(format_args!(
-                "note: announcing version {} to match the operators. Capstan implements DKG protocol {VERSION}, and verifies every result",
-                versions.announced()
+                "note: announcing version {} to match the operators. Capstan implements DKG protocol {}, and verifies every result",
+                versions.announced(),
+                protocol.version()
             ));
         }
         let signer = Signer::new(key, version(versions.announced())?);
@@ -86,6 +93,7 @@ impl<'o> Initiator<'o> {
             operators,
             signer,
             versions,
+            layout,
             at_once,
             dealing: Semaphore::new(DEALING_AT_ONCE),
             network,
@@ -117,9 +125,12 @@ impl<'o> Initiator<'o> {
         terms: Terms,
         repetitions: &Semaphore,
     ) -> anyhow::Result<Validator> {
-        let (mut tries, mut turn) = (1, None);
+        let agreement = Agreement { terms, layout: self.layout };
+        let mut tries = 1;
+        let mut turn = None;
         loop {
-            let (asked, body) = Asked::init(&self.signer, committee.clone(), terms, random_ceremony_id())?;
+            let (asked, body) =
+                Asked::init(&self.signer, committee.clone(), agreement, random_ceremony_id())?;
             let answers = self.begin(committee.ids(), "init", &body, limits::ANSWER).await?;
             let failure = match self.run_rounds(asked, answers).await {
                 Err(failure)

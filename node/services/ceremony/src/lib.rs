@@ -14,9 +14,10 @@ pub mod server;
 pub mod versions;
 
 use dkg::message::Version;
+use dkg::protocol::Protocol;
 
-/// The `ssv-dkg` protocol version that is announced by default.
-pub const VERSION: &str = "v3.1.1";
+/// The version that an operator announces if it knows no network and is given no version.
+pub const VERSION: &str = Protocol::V3.version();
 
 /// Parses a protocol version from a flag or a setting.
 ///

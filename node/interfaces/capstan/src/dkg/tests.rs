@@ -1,6 +1,7 @@
 //! Operators behind their servers on this machine, and the commands that ask them.
 
 mod bad;
+mod fork;
 mod mixed;
 
 use std::collections::BTreeMap;
@@ -13,14 +14,16 @@ use std::time::Duration;
 
 use ::dkg::envelope::Signer;
 use ::dkg::message::{ErrorText, limits};
+use ::dkg::network::Network;
 use ::dkg::operator::Operator;
 use ::dkg::proof::SignedProof;
+use ::dkg::protocol::Protocol;
 use ::dkg::terms::Deposit;
 use alloy_primitives::{Address, Bytes, U256, address};
 use ceremony::files::ValidatorFiles;
 use ceremony::handler::Handler;
 use ceremony::server::{Server, tls};
-use ceremony::{VERSION, version};
+use ceremony::version;
 use clap::Parser;
 use contracts_abi::operator_key;
 use crypto::rsa::OperatorPrivateKey;
@@ -45,6 +48,9 @@ use crate::output::Output;
 const OWNER: Address = address!("0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F");
 const SAFE: Address = address!("0x5afe5afe5afe5afe5afe5afe5afe5afe5afe5afe");
 
+/// The version of Hoodi, on which most of these ceremonies are held.
+const VERSION: &str = Protocol::V4.version();
+
 static KEYS: LazyLock<Vec<String>> =
     LazyLock::new(|| (0..7).map(|_| OperatorPrivateKey::generate().unwrap().to_pem().to_string()).collect());
 
@@ -66,7 +72,7 @@ fn handler_of(
     execution: &str,
     results: PathBuf,
 ) -> Arc<Handler> {
-    let operator = Operator::new(OperatorId(id), Signer::new(key, version(own).unwrap()), None);
+    let operator = Operator::new(OperatorId(id), Signer::new(key, version(own).unwrap()), Network::default());
     Arc::new(Handler::new(operator, Accounts::new(vec![execution.to_owned()], None), results, 2))
 }
 

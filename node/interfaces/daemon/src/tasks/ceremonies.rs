@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use ceremony::handler::Handler;
 use ceremony::server::{Server, tls};
-use ceremony::version;
+use ceremony::{VERSION, version};
 use crypto::rsa::OperatorPrivateKey;
 use dkg::envelope::Signer;
+use dkg::network::Network;
 use dkg::operator::Operator;
 use registry::Registry;
 use rustls::ServerConfig;
@@ -62,8 +63,10 @@ pub async fn run(
         stop.cancelled().await;
         return Ok(());
     };
-    let signer = Signer::new(key, version(&section.protocol_version)?);
-    let operator = Operator::new(id, signer, Some(chain.beacon.genesis.genesis_fork_version));
+    let signer = Signer::new(key, version(section.protocol_version.as_deref().unwrap_or(VERSION))?);
+    let fork = chain.beacon.genesis.genesis_fork_version;
+    let network = Network { fork: Some(fork), layouts: Some(chain.network.layouts()?) };
+    let operator = Operator::new(id, signer, network);
     let accounts = Accounts::new(config.execution.urls, Some(NetworkRules::clone(&chain.network)));
     tracing::info!(address = %server.address(), operator = %id, "ready for key ceremonies");
     let handler = Arc::new(Handler::new(operator, accounts, section.results_dir, CORES));

@@ -23,7 +23,7 @@ fn blamed(change: Change<'_>) -> Vec<(u64, Fault)> {
 }
 
 /// An answer with other data, signed again by its operator.
-fn with<T: types::Decode + Encode>(
+pub(super) fn with<T: types::Decode + Encode>(
     operator: &Operator,
     answer: &Answer,
     change: impl FnOnce(&mut T),
@@ -146,7 +146,7 @@ fn a_wrong_deal_is_complained_about() {
 fn deal_wrongly(dealer: OperatorId, receiver: OperatorId) -> Vec<(u64, Fault)> {
     let mut world = World::new(&IDS);
     let seed = world.seed();
-    let (mut asked, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
+    let (mut asked, body) = Asked::init(&world.initiator, committee(&IDS), plain(terms(0)), seed).unwrap();
     let ids = IDS.map(OperatorId);
     let answers = world.post(ids, Path::Init, &body, &honest);
     let Answer::Body(exchange) = &answers[&receiver] else { panic!() };
@@ -268,7 +268,7 @@ fn a_wrong_result_is_found_and_its_author_named() {
 fn a_repeated_request_gets_nothing() {
     let mut world = World::new(&IDS);
     let (seed, ids) = (world.seed(), IDS.map(OperatorId));
-    let (mut asked, init) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
+    let (mut asked, init) = Asked::init(&world.initiator, committee(&IDS), plain(terms(0)), seed).unwrap();
     let answers = world.post(ids, Path::Init, &init, &honest);
     assert_eq!(world.ask(ids[0], Path::Init, &init), Err(Refusal::Known));
     let exchanges = asked.exchanges(&world.initiator, answers).unwrap();
@@ -298,7 +298,7 @@ fn a_repeated_request_for_new_shares_does_not_get_at_an_old_one() {
     let mut world = World::new(&[1, 2, 3, 4, 5]);
     let before = world.init(&IDS, 0, &honest).unwrap();
     let to = committee(&[2, 3, 4, 5]);
-    let message = reshare_message(&before.committee, &to, before.proofs, &terms(1)).unwrap();
+    let message = reshare_message(&before.committee, &to, before.proofs, plain(terms(1))).unwrap();
     let seed = world.seed();
     let (mut asked, body) = reshare(&world.initiator, vec![message], b"", seed).unwrap();
     let asked = &mut asked[0];
@@ -319,7 +319,7 @@ fn one_owner_does_not_sign_for_another() {
     let mut world = World::new(&[1, 2, 3, 4, 5]);
     let victim = world.init(&IDS, 0, &honest).unwrap();
     let to = committee(&[2, 3, 4, 5]);
-    let honest_message = reshare_message(&victim.committee, &to, victim.proofs, &terms(1)).unwrap();
+    let honest_message = reshare_message(&victim.committee, &to, victim.proofs, plain(terms(1))).unwrap();
     let thief = Address::repeat_byte(0x66);
     let mut first = honest_message.clone();
     first.reshare.owner = thief;
@@ -329,7 +329,7 @@ fn one_owner_does_not_sign_for_another() {
             signature: ByteList::empty(),
         };
         let body = world.initiator.message(Kind::RESHARE, CeremonyId::default(), &request).unwrap();
-        world.operators[&OperatorId(1)].read_reshare(&body).map(|request| request.owner()).err()
+        world.operators[&OperatorId(1)].read_reshare(&body, 0).map(|request| request.owner()).err()
     };
     assert_eq!(ask(vec![honest_message.clone()], &mut world), None);
     assert_eq!(ask(vec![], &mut world), Some(Refusal::Empty));
@@ -353,7 +353,7 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
     let mut world = World::new(&[1, 2, 3, 4, 5]);
     let seed = world.seed();
     let ask = |world: &mut World, id: u64, terms: Terms| {
-        let (_, body) = Asked::init(&world.initiator, committee(&IDS), terms, seed).unwrap();
+        let (_, body) = Asked::init(&world.initiator, committee(&IDS), plain(terms), seed).unwrap();
         world.ask(OperatorId(id), Path::Init, &body)
     };
     assert_eq!(ask(&mut world, 5, terms(0)), Err(Refusal::NotAMember(OperatorId(5))));
@@ -364,13 +364,13 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
         OperatorPrivateKey::from_pem(KEYS[0]).unwrap(),
         Version::try_from(b"v2.0.0".as_slice()).unwrap(),
     );
-    let (_, body) = Asked::init(&other, committee(&IDS), terms(0), seed).unwrap();
+    let (_, body) = Asked::init(&other, committee(&IDS), plain(terms(0)), seed).unwrap();
     let refusal = world.ask(OperatorId(1), Path::Init, &body).unwrap_err();
     assert_eq!(
         refusal.to_string(),
         "wrong version: remote v2.0.0 local v3.1.0; in Capstan, set the version with --protocol-version or dkg.protocol_version"
     );
-    let (_, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
+    let (_, body) = Asked::init(&world.initiator, committee(&IDS), plain(terms(0)), seed).unwrap();
     for place in [100, 3000, body.len() - 1] {
         let mut changed = body.clone();
         changed[place] ^= 1;
@@ -391,10 +391,10 @@ fn a_version_is_shown_without_control_characters() {
         let version = Version::try_from(b"v1\n\x1b[2Jforged".as_slice()).unwrap();
         Signer::new(OperatorPrivateKey::from_pem(KEYS[number]).unwrap(), version)
     };
-    let (_, body) = Asked::init(&odd(0), committee(&IDS), terms(0), CeremonyId::default()).unwrap();
+    let (_, body) = Asked::init(&odd(0), committee(&IDS), plain(terms(0)), CeremonyId::default()).unwrap();
     let refusal = World::new(&[1]).ask(OperatorId(1), Path::Init, &body).unwrap_err();
     assert!(refusal.to_string().starts_with("wrong version: remote v1[2Jforged local v3.1.0;"), "{refusal}");
-    let pong = Operator::new(OperatorId(1), odd(1), None).pong(true).unwrap();
+    let pong = Operator::new(OperatorId(1), odd(1), Network::default()).pong(None, 0).unwrap();
     let (_, version) =
         crate::initiator::read_pong(Answer::Body(pong), &committee(&IDS).members()[0]).unwrap();
     assert_eq!(version, "v1[2Jforged");
@@ -420,11 +420,20 @@ fn both_sides_refuse_a_deposit_that_would_be_lost() {
         of(2_048_000_000_001),
     ] {
         let seed = world.seed();
-        let asked = Asked::init(&world.initiator, committee(&IDS), wrong, seed);
+        let asked = Asked::init(&world.initiator, committee(&IDS), plain(wrong), seed);
         assert_eq!(asked.err(), Some(RequestError::Terms(why)));
         let Terms { fork, owner, nonce, amount, .. } = wrong;
         let (operators, withdrawal_credentials) = (committee(&IDS).to_operators(), wrong.credential_bytes());
-        let init = Init { operators, threshold: 3, withdrawal_credentials, fork, owner, nonce, amount };
+        let init = Init {
+            operators,
+            threshold: 3,
+            withdrawal_credentials,
+            fork,
+            owner,
+            nonce,
+            amount,
+            registry: None,
+        };
         let body = world.initiator.message(Kind::INIT, seed, &init).unwrap();
         assert_eq!(world.ask(OperatorId(1), Path::Init, &body), Err(Refusal::Terms(why)));
     }

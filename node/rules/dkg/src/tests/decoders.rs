@@ -54,7 +54,7 @@ proptest! {
     /// Valid messages with some bytes changed get much further.
     #[test]
     fn changed_messages(changes in proptest::collection::vec((any::<usize>(), any::<u8>()), 1..6), cut in any::<usize>()) {
-        let init = Asked::init(&signer(0), committee(&[1, 2, 3, 4]), terms(0), CeremonyId::default()).unwrap().1;
+        let init = Asked::init(&signer(0), committee(&[1, 2, 3, 4]), plain(terms(0)), CeremonyId::default()).unwrap().1;
         let text = include_str!("fixtures/complaint.json").trim_end().as_bytes().to_vec();
         for mut bytes in [init, text] {
             let len = bytes.len();

@@ -2,6 +2,7 @@
 
 mod bad;
 mod decoders;
+mod fork;
 mod kyber;
 mod reference_vectors;
 mod repeated;
@@ -16,6 +17,7 @@ use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::{self, Share};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
+use types::rules::{Deployment, LayoutSchedule, ShareLayout};
 use types::{Address, ForkVersion, OperatorId};
 
 use crate::committee::{Committee, Member};
@@ -25,12 +27,18 @@ use crate::initiator::{
     Answer, Answers, Asked, Resigned, reshare, reshare_message, resign_message, split_answers,
 };
 use crate::message::{CeremonyId, Version};
+use crate::network::Network;
 use crate::operator::Operator;
 use crate::output::Validator;
+use crate::protocol::Protocol;
 use crate::refusal::Refusal;
-use crate::terms::Terms;
+use crate::terms::{Agreement, Terms};
 
 const OWNER: Address = Address::repeat_byte(0x42);
+const DEPLOYMENT: Deployment = Deployment { chain_id: 77, contract: Address::repeat_byte(0x77) };
+/// When the network of these tests begins Glamsterdam.
+const FORK_TIME: u64 = 1000;
+const LAYOUTS: LayoutSchedule = LayoutSchedule { deployment: DEPLOYMENT, proofs_from: Some(FORK_TIME) };
 
 /// Keys of operators 1 to 20, made by OpenSSL for these tests alone; the first is the initiator's. Operator 2
 /// has 2,047 bits, and 3 has 2,041.
@@ -52,6 +60,10 @@ fn terms(nonce: u64) -> Terms {
         nonce,
         amount: 32_000_000_000,
     }
+}
+
+fn plain(terms: Terms) -> Agreement {
+    Agreement { terms, layout: ShareLayout::Plain }
 }
 
 fn committee(ids: &[u64]) -> Committee {
@@ -81,22 +93,47 @@ struct World {
     initiator: Signer,
     rng: ChaCha20Rng,
     now: Duration,
+    unix_seconds: u64,
+    /// What the initiator asks for.
+    layout: ShareLayout,
     seed: u8,
 }
 
 impl World {
+    /// Before the fork.
     fn new(ids: &[u64]) -> Self {
+        Self::on(Network { fork: Some(terms(0).fork), layouts: Some(LAYOUTS) }, ids)
+    }
+
+    fn on(network: Network, ids: &[u64]) -> Self {
         let operator = |id: &u64| {
             let signer = signer(usize::try_from(*id).unwrap());
-            (OperatorId(*id), Operator::new(OperatorId(*id), signer, Some(terms(0).fork)))
+            (OperatorId(*id), Operator::new(OperatorId(*id), signer, network))
         };
         Self {
             operators: ids.iter().map(operator).collect(),
             initiator: signer(0),
             rng: ChaCha20Rng::seed_from_u64(7),
             now: Duration::ZERO,
+            unix_seconds: FORK_TIME - 1,
+            layout: ShareLayout::Plain,
             seed: 0,
         }
+    }
+
+    /// From now on the initiator asks for this layout, in its version.
+    fn ask_for(&mut self, layout: ShareLayout) {
+        self.layout = layout;
+        self.initiator = self.initiator.speaking(Protocol::of_layout(layout));
+    }
+
+    fn fork(&mut self) {
+        self.unix_seconds = FORK_TIME;
+        self.ask_for(ShareLayout::Proven(DEPLOYMENT));
+    }
+
+    fn agreement(&self, nonce: u64) -> Agreement {
+        Agreement { terms: terms(nonce), layout: self.layout }
     }
 
     fn seed(&mut self) -> CeremonyId {
@@ -107,12 +144,16 @@ impl World {
     fn ask(&mut self, operator: OperatorId, path: Path, body: &[u8]) -> Result<Vec<u8>, Refusal> {
         let operator = &self.operators[&operator];
         match path {
-            Path::Init => operator.init(body, self.now, &mut self.rng),
+            Path::Init => operator.init(body, self.now, self.unix_seconds, &mut self.rng),
             Path::Exchanges | Path::Deals => operator.round(body, &mut self.rng).map(|reply| reply.body),
-            Path::Resign => operator.resign(operator.read_resign(body)?.approve(), self.now),
-            Path::Reshare => {
-                operator.reshare(operator.read_reshare(body)?.approve(), self.now, &mut self.rng)
+            Path::Resign => {
+                operator.resign(operator.read_resign(body, self.unix_seconds)?.approve(), self.now)
             }
+            Path::Reshare => operator.reshare(
+                operator.read_reshare(body, self.unix_seconds)?.approve(),
+                self.now,
+                &mut self.rng,
+            ),
         }
     }
 
@@ -135,7 +176,8 @@ impl World {
 
     fn init(&mut self, ids: &[u64], nonce: u64, change: Change<'_>) -> Result<Validator, Failure> {
         let seed = self.seed();
-        let (asked, body) = Asked::init(&self.initiator, committee(ids), terms(nonce), seed).unwrap();
+        let (asked, body) =
+            Asked::init(&self.initiator, committee(ids), self.agreement(nonce), seed).unwrap();
         let answers = self.post(ids.iter().copied().map(OperatorId), Path::Init, &body, change);
         self.go_on(asked, answers, change)
     }
@@ -161,10 +203,10 @@ impl World {
         nonce: u64,
         change: Change<'_>,
     ) -> Result<Vec<Validator>, Failure> {
-        let messages = (nonce..).zip(validators).map(|(nonce, validator)| {
-            resign_message(&validator.committee, validator.proofs.clone(), &terms(nonce)).unwrap()
-        });
         let seed = self.seed();
+        let messages = (nonce..).zip(validators).map(|(nonce, validator)| {
+            resign_message(&validator.committee, validator.proofs.clone(), self.agreement(nonce)).unwrap()
+        });
         let (resigned, body) =
             Resigned::ask(&self.initiator, messages.collect(), b"signature", seed).unwrap();
         let ids: Vec<_> = validators[0].committee.ids().collect();
@@ -180,10 +222,11 @@ impl World {
         change: Change<'_>,
     ) -> Result<Vec<Validator>, Failure> {
         let to = committee(to);
-        let messages = (nonce..).zip(validators).map(|(nonce, validator)| {
-            reshare_message(&validator.committee, &to, validator.proofs.clone(), &terms(nonce)).unwrap()
-        });
         let seed = self.seed();
+        let messages = (nonce..).zip(validators).map(|(nonce, validator)| {
+            reshare_message(&validator.committee, &to, validator.proofs.clone(), self.agreement(nonce))
+                .unwrap()
+        });
         let (asked, body) = reshare(&self.initiator, messages.collect(), b"signature", seed).unwrap();
         let participants: Vec<_> = asked[0].participants().collect();
         let answers = split_answers(self.post(participants, Path::Reshare, &body, change), asked.len());

@@ -119,6 +119,7 @@ fn encodings() {
         owner,
         nonce: 1,
         amount: 32_000_000_000,
+        registry: None,
     };
     let bytes = init.as_ssz_bytes();
     assert_eq!(bytes.len(), 2600);
@@ -141,6 +142,7 @@ fn encodings() {
         owner,
         nonce: 2,
         amount: 32_000_000_000,
+        registry: None,
     };
     assert_eq!(resign.as_ssz_bytes().len(), 124);
     let hash = hex::encode(keccak256(resign.as_ssz_bytes()));

@@ -9,7 +9,7 @@ const IDS: [u64; 4] = [1, 2, 3, 4];
 fn a_repeated_round_does_not_end_a_ceremony() {
     let mut world = World::new(&IDS);
     let seed = world.seed();
-    let (mut asked, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
+    let (mut asked, body) = Asked::init(&world.initiator, committee(&IDS), plain(terms(0)), seed).unwrap();
     let answers = world.post(IDS.map(OperatorId), Path::Init, &body, &honest);
     let exchanges = asked.exchanges(&world.initiator, answers).unwrap();
     let answers = world.post(IDS.map(OperatorId), Path::Exchanges, &exchanges, &honest);
@@ -24,7 +24,7 @@ fn a_repeated_round_does_not_end_a_ceremony() {
 fn a_request_that_is_repeated_after_a_minute_does_not_replace_a_ceremony() {
     let mut world = World::new(&IDS);
     let seed = world.seed();
-    let (asked, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
+    let (asked, body) = Asked::init(&world.initiator, committee(&IDS), plain(terms(0)), seed).unwrap();
     let answers = world.post(IDS.map(OperatorId), Path::Init, &body, &honest);
     world.now = Duration::from_secs(61);
     drop(world.ask(OperatorId(3), Path::Init, &body));

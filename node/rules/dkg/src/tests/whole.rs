@@ -100,7 +100,7 @@ fn committees_without_enough_in_common_are_refused_at_once() {
     let mut world = World::new(&[1, 2, 3, 4, 5, 6, 7]);
     let before = world.init(&[1, 2, 3, 4, 5, 6, 7], 1, &honest).unwrap();
     let to = |ids: &[u64]| {
-        reshare_message(&before.committee, &committee(ids), before.proofs.clone(), &terms(2)).err()
+        reshare_message(&before.committee, &committee(ids), before.proofs.clone(), plain(terms(2))).err()
     };
     assert_eq!(to(&[8, 9, 10, 11, 12, 13, 14, 15, 16, 17]), Some(RequestError::TooManyOperators(15)));
     assert_eq!(to(&[6, 7, 10, 11, 12, 13, 14, 15, 16, 17]), None);
@@ -122,7 +122,7 @@ fn a_request_in_a_compatible_version_begins_the_same_ceremony() {
     let ids = [1, 2, 3, 4];
     let mut world = World::new(&ids);
     let seed = world.seed();
-    let (asked, body) = Asked::init(&world.initiator, committee(&ids), terms(0), seed).unwrap();
+    let (asked, body) = Asked::init(&world.initiator, committee(&ids), plain(terms(0)), seed).unwrap();
     let [next, unknown] = [b"v3.1.1", b"v3.2.0"].map(|version| {
         world.initiator.reissue(&body, Version::try_from(version.as_slice()).unwrap()).unwrap()
     });

@@ -16,14 +16,23 @@ const GAS: u64 = 5_000_000;
 #[derive(Clone)]
 pub struct Accounts {
     urls: Vec<String>,
-    network: Option<NetworkRules>,
+    /// Clients on other chains are rejected.
+    chain_id: Option<u64>,
+    contract: Option<Address>,
 }
 
 impl Accounts {
     /// Does not connect yet. With a network, clients on other chains are rejected.
     #[must_use]
-    pub const fn new(urls: Vec<String>, network: Option<NetworkRules>) -> Self {
-        Self { urls, network }
+    pub fn new(urls: Vec<String>, network: Option<NetworkRules>) -> Self {
+        let (chain_id, contract) = network.map(|network| (network.chain_id, network.contract)).unzip();
+        Self { urls, chain_id, contract }
+    }
+
+    /// The same, but only the clients on this chain are asked.
+    #[must_use]
+    pub fn on_chain(&self, chain_id: u64) -> Self {
+        Self { chain_id: Some(chain_id), ..self.clone() }
     }
 
     /// Whether `account` signed `hash`.
@@ -66,8 +75,8 @@ impl Accounts {
         keys: &[(OperatorId, Vec<u8>)],
     ) -> Result<Option<OperatorId>, ChainError> {
         let rpc = self.open(url).await?;
-        let contract = match &self.network {
-            Some(network) => Some(network.contract),
+        let contract = match self.contract {
+            Some(contract) => Some(contract),
             None => public_contract(rpc.chain_id().await?),
         };
         let Some(contract) = contract else { return Ok(None) };
@@ -79,21 +88,22 @@ impl Accounts {
         Ok(None)
     }
 
-    /// Whether any client is up now.
-    pub async fn is_reachable(&self) -> bool {
+    /// The chain of the first client that is up now.
+    pub async fn reachable_chain(&self) -> Option<u64> {
         for url in &self.urls {
             if let Ok(rpc) = self.open(url).await
                 && rpc.block_number().await.is_ok_and(|number| number > 0)
+                && let Ok(chain_id) = rpc.chain_id().await
             {
-                return true;
+                return Some(chain_id);
             }
         }
-        false
+        None
     }
 
     async fn open(&self, url: &str) -> Result<Rpc, ChainError> {
         let rpc = Rpc::connect(url).await?;
-        if let Some(expected) = self.network.as_ref().map(|network| network.chain_id) {
+        if let Some(expected) = self.chain_id {
             let found = rpc.chain_id().await?;
             if found != expected {
                 return Err(ChainError::OtherChain {

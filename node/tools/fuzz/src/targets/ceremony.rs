@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 use dkg::bundle::{Deals, Responses, nothing_to_deal};
 use dkg::committee::Committee;
 use dkg::message::{
-    BundleMessage, CeremonyId, ErrorText, Exchange, Init, Kind, Operator, Operators, Output, Pong, Reshare,
-    ReshareMessage, Resign, ResignMessage, ResultData, Round, SignedByOwner, SignedTransport, Transport,
-    split_replies,
+    BundleMessage, CeremonyId, ErrorText, Exchange, Init, Kind, Operator, Operators, Output, Pong, Registry,
+    Reshare, ReshareMessage, Resign, ResignMessage, ResultData, Round, SignedByOwner, SignedTransport,
+    Transport, split_replies,
 };
 use dkg::proof::{Proof, SignedProof};
 use dkg::terms::{Deposit, Terms};
@@ -91,7 +91,13 @@ fn proof() -> SignedProof {
     SignedProof { proof, signature: [5; 256] }
 }
 
+/// Of version 3, then of version 4.
 pub fn requests() -> Vec<Vec<u8>> {
+    let registry = Registry { chain_id: 1, contract: Address::repeat_byte(7) };
+    [None, Some(registry)].into_iter().flat_map(requests_for).collect()
+}
+
+fn requests_for(registry: Option<Registry>) -> Vec<Vec<u8>> {
     let operators = OPERATORS.clone();
     let (fork, owner, nonce, amount) = (ForkVersion([0; 4]), Address::repeat_byte(4), 5, 32_000_000_000);
     let validator = PublicKeyBytes([1; 48]);
@@ -106,6 +112,7 @@ pub fn requests() -> Vec<Vec<u8>> {
         owner,
         nonce,
         amount,
+        registry,
     };
     let resign = Resign {
         validator,
@@ -114,6 +121,7 @@ pub fn requests() -> Vec<Vec<u8>> {
         owner,
         nonce,
         amount,
+        registry,
     };
     let resign = ResignMessage { operators: operators.clone(), resign, proofs: proofs.clone() };
     let reshare = Reshare {
@@ -127,6 +135,7 @@ pub fn requests() -> Vec<Vec<u8>> {
         owner,
         nonce,
         amount,
+        registry,
     };
     let reshare = ReshareMessage { reshare, proofs };
     let signature = fits(ByteList::new(vec![6; 65]));
@@ -148,13 +157,16 @@ fn signed() -> Vec<SignedTransport> {
         deposit_signature: SignatureBytes([2; 96]),
         nonce_signature: SignatureBytes([3; 96]),
         proof: proof(),
+        share_proof: None,
     };
+    let proven = Output { share_proof: Some(SignatureBytes([4; 96])), ..output.clone() };
     let data = [
         (Kind::KYBER, bundle.as_ssz_bytes()),
         (Kind::EXCHANGE, exchange.as_ssz_bytes()),
         (Kind::OUTPUT, output.as_ssz_bytes()),
+        (Kind::OUTPUT, proven.as_ssz_bytes()),
     ];
-    let requests = [Kind::INIT, Kind::RESIGN, Kind::RESHARE].into_iter().zip(requests());
+    let requests = [Kind::INIT, Kind::RESIGN, Kind::RESHARE].into_iter().cycle().zip(requests());
     let sign = |(kind, data)| SignedTransport {
         message: Transport {
             kind,

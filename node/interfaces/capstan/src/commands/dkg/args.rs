@@ -4,19 +4,24 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use ::dkg::committee::Committee;
+use ::dkg::protocol::Protocol;
 use ::dkg::terms::{LEAST_STAKE, Terms, chain_of};
 use alloy_primitives::{Address, U256};
 use ceremony::client::{self, Entry, Operators, Trust};
 use ceremony::files;
 use ceremony::initiator::Initiator;
 use ceremony::pace::AT_ONCE;
+use ceremony::versions::check_given;
 use clap::Args;
 use common::address;
+use common::time::unix_seconds;
 use staking::chain::history::{History, RegisteredOperator};
-use staking::chain::{Amount, Asset};
+use staking::chain::{Amount, Asset, ChainError, layout};
+use types::rules::ShareLayout;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
 use crate::chain::args::{BasisArgs, ChainArgs};
+use crate::chain::stake_args::StakeArgs;
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -36,6 +41,9 @@ pub struct ReachArgs {
     /// JSON-RPC URL of an execution client, to read operator keys and the owner's next nonce from the chain
     #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
+    /// HTTP API of a beacon node, to read when the fork Glamsterdam begins
+    #[arg(long, value_name = "URL")]
+    pub beacon_url: Option<String>,
     /// Checkpoint to use instead of old events.
     #[command(flatten)]
     pub basis: BasisArgs,
@@ -46,8 +54,8 @@ pub struct ReachArgs {
     /// read or block them
     #[arg(long)]
     pub insecure: bool,
-    /// Protocol version to announce; v3.1.0 and v3.1.1 are compatible. By default the version that all
-    /// operators report, or else v3.1.1
+    /// Protocol version to announce: of version 3 before the fork Glamsterdam, of version 4 from it on. By
+    /// default the one that the operators report
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
     /// Number of concurrent ceremonies. Lower it if ceremonies fail as too slow
@@ -110,6 +118,7 @@ fn parse_operator_url(text: &str) -> Result<(OperatorId, String), String> {
 struct ChainState {
     rules: NetworkRules,
     next_nonce: Option<u64>,
+    layout: Option<ShareLayout>,
     registered: Vec<RegisteredOperator>,
 }
 
@@ -119,6 +128,8 @@ pub struct Prepared {
     pub operators: Operators,
     /// The first validator's terms; the next ones have the next nonces.
     pub first: Terms,
+    /// The layout that their registration will need.
+    pub layout: ShareLayout,
     /// The chain's name.
     pub network: String,
     /// The execution clients; none if the ceremony is held without the chain.
@@ -146,7 +157,7 @@ pub async fn prepare(
         execution_url: reach.execution_url.clone(),
         basis: reach.basis.clone(),
     };
-    let needs_chain = !reach.operator_url.is_empty() || reach.basis.is_given();
+    let needs_chain = !reach.operator_url.is_empty() || reach.basis.is_given() || reach.beacon_url.is_some();
     let is_complete = terms.network.is_some() && terms.first_nonce.is_some() && !needs_keys && !needs_chain;
     // A default configuration must not make a ceremony depend on a client that it does not need.
     let is_offline = is_complete && reach.config.is_none() && reach.execution_url.is_none();
@@ -156,10 +167,12 @@ pub async fn prepare(
         None => clients.rules()?,
     };
     files::can_write(&terms.out)?;
-    let mut chain = ChainState { rules, next_nonce: None, registered: Vec::new() };
+    let mut chain = ChainState { rules, next_nonce: None, layout: None, registered: Vec::new() };
     if needs_chain || !execution_urls.is_empty() {
         clients.tell_default(out)?;
-        let registry = Box::pin(clients.registry(out)).await?;
+        let sources = StakeArgs::of_beacon(reach.beacon_url.as_deref());
+        let registry = Box::pin(sources.open_for_call(&clients, out)).await?;
+        chain.layout = Some(registry.layout_for_new_shares().await?);
         let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;
         chain.next_nonce = Some(history.next_nonce());
         chain.registered = history.operators(&registry, ids).await?;
@@ -172,6 +185,8 @@ pub async fn prepare(
         }
     }
     let first = chain.terms(terms)?;
+    let layout = chain.layout.map_or_else(|| layout_by_the_clock(&chain.rules, out), Ok)?;
+    check_given(reach.protocol_version.as_deref(), Protocol::of_layout(layout))?;
     let operators = chain.operators(reach, &everybody)?;
     if needs_keys && execution_urls.is_empty() {
         return Err(usage(
@@ -179,7 +194,19 @@ pub async fn prepare(
              checked them yourself, pass --trust-operators-file",
         ));
     }
-    Ok(Prepared { operators, first, network: chain.rules.name, execution_urls })
+    Ok(Prepared { operators, first, layout, network: chain.rules.name, execution_urls })
+}
+
+/// The layout for new shares, where no execution client tells the chain's time.
+///
+/// # Errors
+/// The fork is too near, or its time is not known.
+pub fn layout_by_the_clock(rules: &NetworkRules, out: Output) -> anyhow::Result<ShareLayout> {
+    let chosen = layout::for_new_shares(rules, unix_seconds()).map_err(ChainError::from)?;
+    if let Some(warning) = layout::warning(&rules.layouts()?, chosen) {
+        out.note(format_args!("warning: {warning}"));
+    }
+    Ok(chosen)
 }
 
 impl ChainState {
@@ -276,12 +303,13 @@ impl ReachArgs {
         &self,
         operators: &'o Operators,
         committee: &Committee,
+        layout: ShareLayout,
         network: String,
         out: Output,
     ) -> anyhow::Result<Initiator<'o>> {
         let at_once = NonZeroUsize::new(self.at_once.into()).unwrap_or(NonZeroUsize::MIN);
         let given = self.protocol_version.as_deref();
-        Initiator::new(operators, committee, given, at_once, network, Box::new(out)).await
+        Initiator::new(operators, committee, layout, given, at_once, network, Box::new(out)).await
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use ::dkg::envelope::{owner_hash, text_to_sign};
 use ::dkg::initiator::{reshare_message, resign_message};
 use ::dkg::proof::SignedProof;
-use ::dkg::terms::Terms;
+use ::dkg::terms::{Agreement, Terms};
 use alloy_primitives::{Address, Bytes};
 use anyhow::{Context, bail};
 use clap::Args;
@@ -15,6 +15,7 @@ use keyshares::nonce;
 use serde::Serialize;
 use staking::chain::accounts::Accounts;
 use staking::chain::signer_key;
+use types::rules::ShareLayout;
 use types::{Encode, OperatorId};
 
 use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
@@ -125,13 +126,14 @@ fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
 fn build_messages<T>(
     proofs: Vec<Vec<SignedProof>>,
     first: &Terms,
-    message: impl Fn(Vec<SignedProof>, &Terms) -> Result<T, ::dkg::initiator::RequestError>,
+    layout: ShareLayout,
+    message: impl Fn(Vec<SignedProof>, Agreement) -> Result<T, ::dkg::initiator::RequestError>,
 ) -> anyhow::Result<Vec<T>> {
     (0..)
         .zip(proofs)
         .map(|(more, proofs)| {
             let terms = Terms { nonce: nonce::later(first.nonce, more), ..*first };
-            message(proofs, &terms).map_err(|error| usage(error.to_string()))
+            message(proofs, Agreement { terms, layout }).map_err(|error| usage(error.to_string()))
         })
         .collect()
 }
@@ -173,14 +175,15 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
-    let Prepared { operators, first, network, execution_urls } =
+    let Prepared { operators, first, layout, network, execution_urls } =
         prepare(reach, terms, &ids, &[], None, out).await?;
     let committee = operators.committee(&ids)?;
-    let messages = build_messages(proofs, &first, |proofs, terms| resign_message(&committee, proofs, terms))?;
+    let messages =
+        build_messages(proofs, &first, layout, |proofs, agreed| resign_message(&committee, proofs, agreed))?;
     let Some(signature) = owner_signature(owned, execution_urls, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, &committee, network, out).await?;
+    let initiator = reach.initiator(&operators, &committee, layout, network, out).await?;
     let results = initiator.resign(&committee, messages, &signature).await;
     super::finish(super::Kind::Resign, &initiator, &terms.out, results, &first, out).await
 }
@@ -194,15 +197,15 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     let RequestArgs { owned, terms, reach } = &args.request;
     let proofs = read(&owned.proofs)?;
     let leaving: Vec<_> = old.iter().copied().filter(|id| !new.contains(id)).collect();
-    let Prepared { operators, first, network, execution_urls } =
+    let Prepared { operators, first, layout, network, execution_urls } =
         prepare(reach, terms, &new, &leaving, Some(&args.trust), out).await?;
     let (old, new) = (operators.committee(&old)?, operators.committee(&new)?);
     let messages =
-        build_messages(proofs, &first, |proofs, terms| reshare_message(&old, &new, proofs, terms))?;
+        build_messages(proofs, &first, layout, |proofs, agreed| reshare_message(&old, &new, proofs, agreed))?;
     let Some(signature) = owner_signature(owned, execution_urls, &first, &messages, out).await? else {
         return Ok(());
     };
-    let initiator = reach.initiator(&operators, &new, network, out).await?;
+    let initiator = reach.initiator(&operators, &new, layout, network, out).await?;
     let results = initiator.reshare(messages, &signature).await;
     super::finish(super::Kind::Reshare, &initiator, &terms.out, results, &first, out).await
 }

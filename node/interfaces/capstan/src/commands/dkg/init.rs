@@ -34,14 +34,14 @@ pub struct InitArgs {
 /// Something is missing, or an operator did not do its part.
 pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
-    let Prepared { operators, first, network, .. } =
+    let Prepared { operators, first, layout, network, .. } =
         prepare(&args.reach, &args.terms, &ids, &[], Some(&args.trust), out).await?;
     let committee = operators.committee(&ids)?;
     let terms = (0..u64::from(args.validators)).map(|more| {
         let nonce = nonce::later(first.nonce, more);
         ::dkg::terms::Terms { nonce, ..first }
     });
-    let initiator = args.reach.initiator(&operators, &committee, network, out).await?;
+    let initiator = args.reach.initiator(&operators, &committee, layout, network, out).await?;
     let results = initiator.init(&committee, terms.collect()).await;
     super::finish(super::Kind::Init, &initiator, &args.terms.out, results, &first, out).await
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use ::dkg::envelope::Signer;
+use ::dkg::network::Network;
 use ::dkg::operator::Operator;
 use ::dkg::terms::chain_of;
 use ceremony::handler::Handler;
@@ -17,7 +18,7 @@ use daemon::keys::operator_key;
 use daemon::lifecycle::stop_on_signals;
 use daemon::logging;
 use staking::chain::accounts::Accounts;
-use types::OperatorId;
+use types::{NetworkRules, OperatorId};
 
 use crate::exit::usage;
 use crate::output::Output;
@@ -50,16 +51,16 @@ pub struct OperatorArgs {
     /// one, resign and reshare are refused
     #[arg(long, value_name = "URL")]
     pub execution_url: Vec<String>,
-    /// Refuse requests for any other chain: name of a built-in network, or a network file
+    /// Refuse requests for any other chain or contract: name of a built-in network, or a network file
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// Directory for the files of finished ceremonies
     #[arg(long, value_name = "DIR", default_value = "ceremonies")]
     pub out: PathBuf,
-    /// Protocol version to announce; initiators with another version are refused, but v3.1.0 and v3.1.1 are
-    /// compatible
-    #[arg(long, value_name = "TEXT", default_value = VERSION)]
-    pub protocol_version: String,
+    /// Protocol version to announce in place of v3.1.1 before the fork Glamsterdam, or of v4.0.0-hoodi.0 from
+    /// it on
+    #[arg(long, value_name = "TEXT")]
+    pub protocol_version: Option<String>,
 }
 
 /// Runs the command until it is stopped.
@@ -71,8 +72,11 @@ pub async fn run(args: &OperatorArgs, out: Output) -> anyhow::Result<()> {
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     let tls = tls(&args.tls_cert, &args.tls_key)?;
     let network = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
-    let chain = network.as_ref().and_then(|rules| chain_of(&rules.name));
-    let operator = Operator::new(args.id, Signer::new(key, version(&args.protocol_version)?), chain);
+    let fork = network.as_ref().and_then(|rules| chain_of(&rules.name));
+    let layouts = network.as_ref().map(NetworkRules::layouts).transpose();
+    let layouts = layouts.map_err(|error| usage(error.to_string()))?;
+    let signer = Signer::new(key, version(args.protocol_version.as_deref().unwrap_or(VERSION))?);
+    let operator = Operator::new(args.id, signer, Network { fork, layouts });
     let given = args.execution_url.join(",");
     let urls = common::urls::split(&given).map_err(|why| usage(format!("--execution-url: {why}")))?;
     let accounts = Accounts::new(urls.into_iter().map(str::to_owned).collect(), network);

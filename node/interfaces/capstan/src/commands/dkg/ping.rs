@@ -1,18 +1,22 @@
 //! `capstan dkg ping`: who is ready for a ceremony.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
 use ::dkg::initiator::read_pong;
 use ::dkg::message::limits;
+use ::dkg::protocol::Protocol;
 use ceremony::client::{self, Operators, Trust};
-use ceremony::versions::{REMEDY, Versions};
+use ceremony::versions::{Versions, check_given, most_spoken};
 use clap::Args;
+use common::networks;
 use common::words::by_count;
 use futures::future::join_all;
 use serde::Serialize;
 use types::OperatorId;
 
+use super::args::layout_by_the_clock;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
 
@@ -25,6 +29,10 @@ pub struct PingArgs {
     /// Ping only these operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',')]
     pub operators: Vec<OperatorId>,
+    /// Name of a built-in network, or a network file; operators of a protocol version that does not fit it now
+    /// are not ready
+    #[arg(long, value_name = "NAME|FILE")]
+    pub network: Option<String>,
     /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
@@ -32,7 +40,7 @@ pub struct PingArgs {
     #[arg(long)]
     pub insecure: bool,
     /// Protocol version that the ceremony will announce; operators that would refuse it are not ready. By
-    /// default the version that all operators report, or else v3.1.1
+    /// default the one that the operators report
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
 }
@@ -59,11 +67,23 @@ pub struct Pong {
     pub problem: Option<String>,
 }
 
+/// The protocol that the network needs, or else that of the given version; `None` if neither is given.
+fn needed_protocol(args: &PingArgs, out: Output) -> anyhow::Result<Option<Protocol>> {
+    let given = args.protocol_version.as_deref();
+    let Some(network) = &args.network else {
+        return Ok(given.map(|given| Protocol::of_version(given.as_bytes())));
+    };
+    let needed = Protocol::of_layout(layout_by_the_clock(&networks::by_name_or_file(network)?, out)?);
+    check_given(given, needed)?;
+    Ok(Some(needed))
+}
+
 /// Runs the command.
 ///
 /// # Errors
 /// An operator is not ready.
 pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
+    let needed = needed_protocol(args, out)?;
     let mut entries = client::read(&args.operators_file)?;
     entries.retain(|entry| args.operators.is_empty() || args.operators.contains(&entry.id));
     if let Some(missing) = args.operators.iter().find(|id| entries.iter().all(|entry| entry.id != **id)) {
@@ -99,11 +119,13 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     };
     pongs.extend(join_all(operators.all().map(ping)).await);
     pongs.sort_by_key(|pong| pong.id);
-    let told = pongs.iter().filter_map(|pong| Some((pong.id, pong.version.clone()?))).collect();
+    let told: BTreeMap<_, _> =
+        pongs.iter().filter_map(|pong| Some((pong.id, pong.version.clone()?))).collect();
     let ids: Vec<_> = pongs.iter().map(|pong| pong.id).collect();
-    let versions = Versions::agree(args.protocol_version.as_deref(), told, &ids);
+    let protocol = needed.unwrap_or_else(|| most_spoken(told.values().map(String::as_str)));
+    let versions = Versions::agree(protocol, args.protocol_version.as_deref(), told, &ids);
     for pong in pongs.iter_mut().filter(|pong| pong.problem.is_none()) {
-        pong.problem = versions.problem(pong.id).map(|problem| format!("{problem}; {REMEDY}"));
+        pong.problem = versions.problem(pong.id).map(|problem| format!("{problem}; {}", versions.remedy()));
     }
     let pinged = Pinged { operators: pongs };
     out.result(&pinged, &pinged)?;
@@ -112,6 +134,12 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
         return Err(reported(
             exit,
             format!("{silent} {} not ready for a ceremony", by_count(silent, "operator is", "operators are")),
+        ));
+    }
+    if args.network.is_none() {
+        out.note(format_args!(
+            "note: these operators speak {protocol}, which makes shares for a network {}. Give --network to check that",
+            protocol.period()
         ));
     }
     Ok(())

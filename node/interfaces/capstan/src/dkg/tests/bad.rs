@@ -32,11 +32,14 @@ pub enum Conduct {
     Late,
     WrongSignature,
     OtherOwner,
+    WrongShareProof,
     /// Joins, and then refuses to go on.
     Leaves,
     /// As `ssv-dkg` of this version: it takes no other, and no deposit below 32 ether.
     SsvDkg(&'static str),
-    /// The same while its execution client hangs: it tells no version.
+    /// As `ssv-dkg` 3.1.1, whatever the network needs.
+    NotUpgraded,
+    /// As [`Self::SsvDkg`] while its execution client hangs: it tells no version.
     Unpingable(&'static str),
     /// As a reshare is refused by `ssv-dkg` 3.1.0 and earlier, which announces this version: without a
     /// reason.
@@ -124,6 +127,7 @@ impl Conduct {
                 (is_to_deal && counts.dealing.fetch_add(1, Ordering::SeqCst) >= 4).then(|| "busy".to_owned())
             }
             (Self::Unpingable(_), "/health_check") => Some("no".to_owned()),
+            (Self::NotUpgraded, "/init") => Self::SsvDkg(Protocol::V3.version()).refusal(path, body, counts),
             (Self::Secretive(_), "/reshare") => Some(::dkg::refusal::FAILED.to_owned()),
             (Self::SsvDkg(own) | Self::Unpingable(own), "/init" | "/resign" | "/reshare") => {
                 let message = decode::<SignedTransport>(body, body.len()).unwrap().message;
@@ -148,6 +152,9 @@ impl Conduct {
         let signer = Signer::new(Arc::clone(key), version(VERSION).unwrap());
         if let Self::Secretive(own) = self {
             return signer.reissue(&body, version(own).unwrap()).unwrap();
+        }
+        if matches!(self, Self::NotUpgraded) {
+            return signer.reissue(&body, version(Protocol::V3.version()).unwrap()).unwrap();
         }
         if matches!(self, Self::Overloaded) && message.kind == Kind::KYBER {
             sleep(Duration::from_secs(10)).await;
@@ -175,6 +182,7 @@ impl Conduct {
             Self::Lingers => sleep(Duration::from_secs(31)).await,
             Self::Silent
             | Self::Late
+            | Self::NotUpgraded
             | Self::Unpingable(_)
             | Self::Secretive(_)
             | Self::Away(..)
@@ -184,6 +192,7 @@ impl Conduct {
             | Self::Fails(_)
             | Self::OneAtATime => {}
             Self::WrongSignature => output.deposit_signature = output.nonce_signature,
+            Self::WrongShareProof => output.share_proof = Some(output.nonce_signature),
             Self::OtherOwner => {
                 output.proof.proof.owner = OTHER_OWNER;
                 let root = output.proof.proof.tree_hash_root();

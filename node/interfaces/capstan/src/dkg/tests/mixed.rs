@@ -7,7 +7,7 @@ use crate::exit::Exit;
 const INIT: &str = "init --operators 1,2,3,4 --first-nonce 0";
 
 impl World {
-    async fn ping(&self, words: &str) -> anyhow::Result<()> {
+    pub(super) async fn ping(&self, words: &str) -> anyhow::Result<()> {
         self.command(&format!(
             "ping --operators-file {} --insecure {words}",
             self.path("operators.json").display()
@@ -16,12 +16,12 @@ impl World {
     }
 
     /// The arguments by which the owner asks about the one validator of this ceremony.
-    fn owned(&self, ceremony: &Path) -> String {
+    pub(super) fn owned(&self, ceremony: &Path) -> String {
         let proofs = dirs(ceremony).remove(0).join("proofs.json");
         format!("--proofs {} --signer-key-file {}", proofs.display(), self.path("owner.key").display())
     }
 
-    async fn failure(&self, words: &str) -> String {
+    pub(super) async fn failure(&self, words: &str) -> String {
         let error = self.run(words, OWNER, "none").await.unwrap_err();
         assert!(Exit::of(&error) == Exit::Failed && !self.path("none").exists(), "{error}");
         error.to_string()
@@ -55,7 +55,7 @@ async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony() {
-    let world = World::with("server", Some((3, Conduct::SsvDkg("v3.1.0")))).await;
+    let world = World::with("server", Some((3, Conduct::SsvDkg("v4.0.0")))).await;
     world.ping("").await.unwrap();
     let owned = world.owned(&world.run(INIT, OWNER, "first").await.unwrap().unwrap());
     for (words, out) in [("resign", "again"), ("reshare --new-operators 2,3,4,5", "others")] {
@@ -63,33 +63,33 @@ async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony
         world.run(&words, OWNER, out).await.unwrap().unwrap();
     }
 
-    let world = World::with("server", Some((3, Conduct::SsvDkg("v3.0.3")))).await;
+    let world = World::with("server", Some((3, Conduct::SsvDkg("v4.1.0")))).await;
     assert_eq!(world.ping("").await.unwrap_err().to_string(), "1 operator is not ready for a ceremony");
-    world.ping("--operators 3 --protocol-version v3.0.3").await.unwrap();
+    world.ping("--operators 3 --protocol-version v4.1.0").await.unwrap();
     let error = world.failure(INIT).await;
-    assert!(error.contains("local v3.0.3") && error.contains("--protocol-version"), "{error}");
+    assert!(error.contains("local v4.1.0") && error.contains("--protocol-version"), "{error}");
     assert!(error.contains("dkg.protocol_version"), "{error}");
 
-    let world = World::with("server", Some((5, Conduct::Secretive("v3.0.3")))).await;
+    let world = World::with("server", Some((5, Conduct::Secretive("v4.1.0")))).await;
     let error = world
         .failure(&format!("reshare --new-operators 2,3,4,5 --operators 1,2,3,4 --first-nonce 1 {owned}"))
         .await;
-    assert!(error.contains("operator 5 uses protocol version v3.0.3, expected v3.1.1"), "{error}");
+    assert!(error.contains("operator 5 uses protocol version v4.1.0, expected v4.0.0-hoodi.0"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_version_that_all_report_is_taken_unless_one_is_given() {
-    let world = World::of("server", |_| Some(Conduct::SsvDkg("v3.2.0"))).await;
+    let world = World::of("server", |_| Some(Conduct::SsvDkg("v4.2.0"))).await;
     world.ping("").await.unwrap();
     world.run(INIT, OWNER, "first").await.unwrap().unwrap();
-    assert!(world.ping("--protocol-version v3.1.1").await.is_err());
-    let error = world.failure(&format!("{INIT} --protocol-version v3.1.1")).await;
-    assert!(error.contains("remote v3.1.1 local v3.2.0"), "{error}");
+    assert!(world.ping("--protocol-version v4.0.0").await.is_err());
+    let error = world.failure(&format!("{INIT} --protocol-version v4.0.0")).await;
+    assert!(error.contains("remote v4.0.0 local v4.2.0"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_that_tells_its_version_only_by_refusing_is_asked_again() {
-    let world = World::with("server", Some((3, Conduct::Unpingable("v3.1.0")))).await;
+    let world = World::with("server", Some((3, Conduct::Unpingable("v4.0.0")))).await;
     world.run(INIT, OWNER, "first").await.unwrap().unwrap();
 }
 
