@@ -23,6 +23,7 @@ use vault::{HistoryError, SlashingPause, Vault, interchange};
 use crate::config::NodeConfig;
 use crate::control::client::Control;
 use crate::databases::{open_history_copy, unopened};
+use crate::retired;
 use crate::setup::{beacon_settings, execution_urls, key_text, open_operator_key, stated_public_key};
 use crate::tasks::takeover;
 
@@ -70,14 +71,23 @@ pub struct Stored {
     pub checkpoint: Option<registry::Basis>,
 }
 
+/// What a start would find.
+#[derive(Debug, Default)]
+pub struct Inspected {
+    /// `None` if it would begin a new registry.
+    pub stored: Option<Stored>,
+    /// The registry is of a retired contract, and would be set aside.
+    pub leaves_contract: bool,
+}
+
 /// Whether a node runs in this data directory.
 #[must_use]
 pub fn is_running(dir: &Path) -> bool {
     Control::connect(dir).is_ok()
 }
 
-/// Opens copies of the databases in the empty directory `scratch`; `None` means a first start. Waits up to
-/// `max_wait` for a beacon node; without one, chain-dependent checks are skipped.
+/// Opens copies of the databases in the empty directory `scratch`. Waits up to `max_wait` for a beacon node;
+/// without one, chain-dependent checks are skipped.
 ///
 /// # Errors
 /// The error that startup would hit; or copying fails, which needs no decision ([`crate::errors`]).
@@ -87,9 +97,12 @@ pub async fn inspect(
     keys: Option<&Keys>,
     scratch: &Path,
     max_wait: Duration,
-) -> anyhow::Result<Option<Stored>> {
+) -> anyhow::Result<Inspected> {
     let (from, to, signs) = (config.data_dir.clone(), scratch.to_owned(), keys.is_some());
-    let (has_registry, history) = spawn_blocking(move || copy_databases(&from, &to, signs)).await??;
+    let (registry, history) = spawn_blocking(move || copy_databases(&from, &to, signs)).await??;
+    let own_text = key_text(keys.map(|keys| &keys.public));
+    let is_retired =
+        registry.map(|db| retired::is_retired(&db, rules, &own_text, history.as_ref())).transpose()?;
     let rules = Arc::new(rules.clone());
     let history_version = history.as_ref().map_or_else(
         || Nobody.history_version(),
@@ -99,23 +112,29 @@ pub async fn inspect(
     if let Some(history) = history {
         check_history(history, config, &rules, max_wait).await?;
     }
-    if !has_registry {
-        return Ok(None);
+    if is_retired != Some(false) {
+        return Ok(Inspected { stored: None, leaves_contract: is_retired.is_some() });
     }
     let config = RegistryConfig {
         folder: scratch.to_owned(),
         urls: execution_urls(config)?,
-        operator_key_text: key_text(keys.map(|keys| &keys.public)),
+        operator_key_text: own_text,
         timing: Timing::of(&rules),
         rules,
     };
     let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(OfflineSigner));
     let armer = Arc::new(NoopArmer(history_version));
-    spawn_blocking(move || Ok(summarize_registry(&Registry::open(config, opener, armer)?.0, &brakes))).await?
+    let summarize =
+        move || anyhow::Ok(summarize_registry(&Registry::open(config, opener, armer)?.0, &brakes));
+    Ok(Inspected { stored: spawn_blocking(summarize).await??, leaves_contract: false })
 }
 
-/// Returns whether a registry exists, and the history if any.
-fn copy_databases(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<HistoryDb>)> {
+/// Returns the registry and the history, as far as they exist.
+fn copy_databases(
+    from: &Path,
+    to: &Path,
+    signs: bool,
+) -> anyhow::Result<(Option<RegistryDb>, Option<HistoryDb>)> {
     let history = match signs.then(|| open_history_copy(from, to)) {
         None | Some(Err(StoreError::Missing { .. })) => None,
         Some(opened) => Some(opened.map_err(unopened)?),
@@ -126,8 +145,8 @@ fn copy_databases(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, 
         Err(error) => return Err(error.into()),
     }
     match RegistryDb::open_copy(from, to) {
-        Ok(_) => Ok((true, history)),
-        Err(StoreError::Missing { .. }) => Ok((false, history)),
+        Ok(registry) => Ok((Some(registry), history)),
+        Err(StoreError::Missing { .. }) => Ok((None, history)),
         Err(error) => Err(error.into()),
     }
 }

@@ -29,6 +29,7 @@ mod ports;
 pub mod reach;
 mod readiness;
 pub mod rehearsal;
+pub mod retired;
 pub mod rewards;
 mod score;
 pub mod setup;

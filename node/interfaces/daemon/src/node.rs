@@ -63,6 +63,8 @@ pub struct RunningNode {
     pub unlisted_relays: UnlistedRelays,
     /// Free space where the databases are.
     pub disks: Disks,
+    /// See [`crate::retired::has_left_one`].
+    pub comes_from_retired_contract: bool,
     /// When the node started.
     pub started: Instant,
     /// Health reasons over time.

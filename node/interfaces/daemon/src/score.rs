@@ -144,7 +144,7 @@ impl Scorer {
             for slot in slots {
                 // Records that cannot be read must not hold up all later epochs.
                 let records = ledger.duties(slot).unwrap_or_default();
-                records.iter().for_each(|record| sheet.count(record, own));
+                records.iter().filter(|one| !one.retired_contract).for_each(|one| sheet.count(one, own));
                 without_block
                     .extend(records.iter().all(|one| one.role != DutyRole::Proposer).then_some(slot));
             }

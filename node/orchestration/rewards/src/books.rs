@@ -25,6 +25,7 @@ use crate::days::{self, DayBuilder, Days, Head, VALIDATOR_BYTES, is_corrupt};
 use crate::entry::EpochRecord;
 use crate::file::{self, Summary, Validators};
 use crate::payments::Claim;
+use crate::retired::RETIRED_UNTIL;
 use crate::sums::{Part, Sums};
 
 const DIRECTORY: &str = "rewards";
@@ -60,7 +61,7 @@ struct Index {
 }
 
 impl Books {
-    /// Creates the store without reading any file. New epochs are added if `is_kept`.
+    /// Creates the store without reading any epoch or day. New epochs are added if `is_kept`.
     #[must_use]
     pub fn new(data_dir: &Path, is_kept: bool, times: Times) -> Self {
         Self::at(data_dir, is_kept, Some(times))
@@ -206,7 +207,8 @@ impl Books {
             Err(error) if error.kind() == ErrorKind::NotFound => open(true)?,
             opened => opened?,
         };
-        let (summary, validators) = file::decode(opened, with_validators, only)?;
+        let (mut summary, validators) = file::decode(opened, with_validators, only)?;
+        self.days.flag_retired(epoch.get(), &mut summary.clusters);
         Ok((summary, validators, is_final))
     }
 
@@ -363,7 +365,10 @@ impl Books {
             all.extend(settled.map(|(epoch, _)| times.day_of(epoch.get())));
             chain = Some((days::TIMES.to_owned(), Ok(serde_json::to_vec(&times)?)));
         }
-        Ok(chain.into_iter().chain(all.into_iter().map(move |day| (day.to_string(), self.whole_day(day)))))
+        let retired =
+            self.days.retired_until.map(|last| (RETIRED_UNTIL.to_owned(), Ok(last.to_string().into())));
+        let days = all.into_iter().map(move |day| (day.to_string(), self.whole_day(day)));
+        Ok(chain.into_iter().chain(retired).chain(days))
     }
 
     /// A day's file, checked and with all its final epochs.

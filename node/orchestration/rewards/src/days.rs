@@ -20,6 +20,7 @@ use types::{Address, Epoch};
 use crate::books::Books;
 use crate::calendar::{Day, Times};
 use crate::file::{Cluster, MissedPayloads, Packed, Validators, pack, read_json_line, read_rows, unpack};
+use crate::retired;
 use crate::sums::{Part, Parts, Sums, Tally};
 
 /// Directory of the daily sums, in a data directory or a backup.
@@ -68,7 +69,7 @@ type ClusterSums = (Cluster, BTreeMap<u64, Sums>);
 pub(crate) struct DayBuilder {
     epochs: BTreeSet<u64>,
     open: u64,
-    clusters: BTreeMap<(Address, Vec<u64>), ClusterSums>,
+    clusters: BTreeMap<(Address, Vec<u64>, bool), ClusterSums>,
     lacks_validators: bool,
 }
 
@@ -84,8 +85,9 @@ impl DayBuilder {
         self.lacks_validators |= validators.is_none();
         let mut validators = validators.into_iter().flatten();
         for more in head.clusters {
-            let (cluster, rows) = self.clusters.entry((more.owner, more.operators.clone())).or_default();
-            (cluster.owner, cluster.operators) = (more.owner, more.operators);
+            let key = (more.owner, more.operators.clone(), more.retired_contract);
+            let (cluster, rows) = self.clusters.entry(key.clone()).or_default();
+            (cluster.owner, cluster.operators, cluster.retired_contract) = key;
             cluster.sums.add(&more.sums);
             cluster.blocks.extend(more.blocks);
             for (index, sums) in validators.next().unwrap_or_default() {
@@ -129,30 +131,45 @@ pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 
 /// Daily files. All methods block.
 #[derive(Clone)]
-pub(crate) struct Days(PathBuf);
+pub(crate) struct Days {
+    dir: PathBuf,
+    /// The last epoch under a [`retired`] contract.
+    pub retired_until: Option<u64>,
+}
 
 impl Days {
     pub(crate) fn in_data_dir(data_dir: &Path) -> Self {
-        Self(data_dir.join(DAYS_FOLDER))
+        Self { dir: data_dir.join(DAYS_FOLDER), retired_until: retired::read(data_dir) }
+    }
+
+    pub(crate) fn is_retired(&self, epoch: u64) -> bool {
+        Some(epoch) <= self.retired_until
+    }
+
+    /// Flags the clusters of a file that ends with `last_epoch`, if that was under a retired contract.
+    pub(crate) fn flag_retired(&self, last_epoch: u64, clusters: &mut [Cluster]) {
+        if self.is_retired(last_epoch) {
+            clusters.iter_mut().for_each(|cluster| cluster.retired_contract = true);
+        }
     }
 
     pub(crate) fn path(&self, day: Day) -> PathBuf {
-        self.0.join(day.to_string())
+        self.dir.join(day.to_string())
     }
 
     pub(crate) fn list(&self) -> io::Result<BTreeSet<Day>> {
-        Ok(file_names(&self.0)?.iter().filter_map(|name| name.parse().ok()).collect())
+        Ok(file_names(&self.dir)?.iter().filter_map(|name| name.parse().ok()).collect())
     }
 
     pub(crate) fn times(&self) -> Option<Times> {
-        read_json_line(&mut BufReader::new(File::open(self.0.join(TIMES)).ok()?)).ok()
+        read_json_line(&mut BufReader::new(File::open(self.dir.join(TIMES)).ok()?)).ok()
     }
 
     pub(crate) fn store_times(&self, times: Times) -> io::Result<()> {
         if self.times() == Some(times) {
             return Ok(());
         }
-        replace(&self.0.join(TIMES), &serde_json::to_vec(&times)?)
+        replace(&self.dir.join(TIMES), &serde_json::to_vec(&times)?)
     }
 
     /// Reads a day; empty if it has no file. The validators are `None` if not requested or no longer kept.
@@ -173,7 +190,10 @@ impl Days {
             }
             file => BufReader::new(file?),
         };
-        let head: Head = read_json_line(&mut file)?;
+        let mut head: Head = read_json_line(&mut file)?;
+        if let Some(last) = head.epochs.last() {
+            self.flag_retired(*last, &mut head.clusters);
+        }
         if !with_validators || file.fill_buf()?.is_empty() {
             return Ok((head, None));
         }
@@ -192,7 +212,7 @@ impl Days {
 
     /// Renames a damaged file, replacing any earlier such file.
     pub(crate) fn set_aside(&self, day: Day) -> io::Result<()> {
-        fs::rename(self.path(day), self.0.join("damaged"))
+        fs::rename(self.path(day), self.dir.join("damaged"))
     }
 
     /// Enforces the count and size limits.
@@ -229,8 +249,11 @@ impl Days {
 /// # Errors
 /// A file cannot be read or written.
 pub fn restore_days(backup: &Path, data_dir: &Path) -> io::Result<()> {
-    let (saved, here) = (Days::in_data_dir(backup), Days::in_data_dir(data_dir));
-    files::create_folder(&here.0).map_err(io::Error::other)?;
+    let retired_until = retired::read(data_dir).max(retired::read(backup));
+    retired_until.map_or(Ok(()), |last| retired::write(data_dir, last))?;
+    let saved = Days { retired_until, ..Days::in_data_dir(backup) };
+    let here = Days::in_data_dir(data_dir);
+    files::create_folder(&here.dir).map_err(io::Error::other)?;
     if let Some(times) = saved.times().filter(|_| here.times().is_none()) {
         here.store_times(times)?;
     }

@@ -43,6 +43,9 @@ pub(crate) struct Cluster {
     #[serde(serialize_with = "write_sums", deserialize_with = "read_sums")]
     pub sums: Sums,
     pub blocks: Vec<BlockRewards>,
+    /// See [`crate::retired`]. A day that has epochs of both contracts stores it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired_contract: bool,
 }
 
 /// A file has [`Sums::checked`] under `known`, and [`Sums::known`] under this name, which older files lack.

@@ -27,6 +27,7 @@ mod pace;
 mod payments;
 mod range;
 mod rates;
+mod retired;
 mod roster;
 mod schedule;
 mod sums;
@@ -40,6 +41,7 @@ pub use calendar::{Day, Times};
 pub use days::{DAYS_FOLDER, restore_days};
 pub use host::Host;
 pub use range::{Filter, MAX_EPOCHS, Range, WORK};
+pub use retired::retire_contract;
 pub use roster::History;
 pub use schedule::run;
 pub use sums::{

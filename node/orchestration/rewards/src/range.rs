@@ -73,8 +73,10 @@ impl Filter {
     }
 
     fn admits(&self, cluster: &Cluster) -> bool {
+        let has_operator =
+            || !cluster.retired_contract && cluster.operators.iter().any(|id| self.operators.contains(id));
         (self.owners.is_empty() || self.owners.contains(&cluster.owner))
-            && (self.operators.is_empty() || cluster.operators.iter().any(|id| self.operators.contains(id)))
+            && (self.operators.is_empty() || has_operator())
     }
 
     /// Filters a file's rewards.
@@ -92,20 +94,31 @@ impl Filter {
             if !self.admits(&cluster) {
                 continue;
             }
+            let retired_contract = cluster.retired_contract;
             if let Some(rows) = rows {
                 cluster.sums = Sums::default();
                 for (index, sums) in rows.into_iter().filter(|(index, _)| admits(*index)) {
                     cluster.sums.add(&sums);
                     if self.each_validator {
+                        let sums = if retired_contract { sums.without_operators() } else { sums };
                         all.validators.push(ValidatorRewards { index, sums });
                     }
                 }
             }
             if cluster.sums != Sums::default() {
-                all.total.add(&cluster.sums);
+                if retired_contract {
+                    all.total.add(&cluster.sums.clone().without_operators());
+                } else {
+                    all.total.add(&cluster.sums);
+                }
                 all.blocks.extend(cluster.blocks.into_iter().filter(|one| admits(one.validator_index)));
                 let owner = alloy_primitives::hex::encode_prefixed(cluster.owner);
-                all.clusters.push(ClusterRewards { owner, operators: cluster.operators, sums: cluster.sums });
+                all.clusters.push(ClusterRewards {
+                    owner,
+                    operators: cluster.operators,
+                    sums: cluster.sums,
+                    retired_contract,
+                });
             }
         }
         all.blocks.iter_mut().for_each(|one| one.time = times.map_or(0, |times| times.of_slot(one.slot)));

@@ -79,6 +79,9 @@ async fn record_rewards(host: &Arc<dyn Host>, books: &Books) {
         let newest = now.saturating_sub(REWARDS_DELAY);
         // A new node does not fetch earlier epochs.
         let oldest = Epoch(newest.saturating_sub(LOOK_BACK)).max(*first.get_or_insert(Epoch(newest)));
+        // The registry does not know whom to count under a retired contract.
+        let oldest =
+            books.days.retired_until.map_or(oldest, |last| oldest.max(Epoch(last).saturating_add(1)));
         work.retain(|epoch, _| *epoch >= oldest);
         let is_untried = |epoch| !books.has(epoch) && work.get(&epoch).is_none_or(|it| it.attempts[1].0 == 0);
         let epochs = epochs_by_urgency(oldest, now, is_untried);

@@ -224,6 +224,10 @@ pub struct ClusterRewards {
     pub operators: Vec<u64>,
     /// The cluster's rewards.
     pub sums: Sums,
+    /// The cluster was on a contract that the network has left since, and other operators have its ids now.
+    /// No other row attributes its losses to an operator. Left out if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired_contract: bool,
 }
 
 /// One validator.
@@ -508,7 +512,7 @@ impl Rewards {
 #[derive(Debug, Default)]
 pub struct Joined {
     all: Rewards,
-    clusters: BTreeMap<(String, Vec<u64>), Sums>,
+    clusters: BTreeMap<(String, Vec<u64>, bool), Sums>,
     validators: BTreeMap<u64, Sums>,
 }
 
@@ -523,7 +527,7 @@ impl Joined {
         all.time = all.time.into_iter().chain(part.time).min();
         all.end_time = all.end_time.max(part.end_time);
         for one in part.clusters {
-            self.clusters.entry((one.owner, one.operators)).or_default().add(&one.sums);
+            self.clusters.entry((one.owner, one.operators, one.retired_contract)).or_default().add(&one.sums);
         }
         for one in &part.validators {
             self.validators.entry(one.index).or_default().add(&one.sums);
@@ -537,7 +541,12 @@ impl Joined {
         all.epochs.sort_by_key(|one| one.epoch);
         all.days.sort_by_key(|one| one.first_epoch);
         all.blocks.sort_by_key(|one| one.slot);
-        let cluster = |((owner, operators), sums)| ClusterRewards { owner, operators, sums };
+        let cluster = |((owner, operators, retired_contract), sums)| ClusterRewards {
+            owner,
+            operators,
+            sums,
+            retired_contract,
+        };
         all.clusters = clusters.into_iter().map(cluster).collect();
         all.validators =
             validators.into_iter().map(|(index, sums)| ValidatorRewards { index, sums }).collect();

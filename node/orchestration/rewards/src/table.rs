@@ -259,7 +259,8 @@ impl RewardTable {
     #[must_use]
     pub fn by_cluster(all: &Rewards) -> Self {
         let rows = all.clusters.iter().map(|one| {
-            let operators: Vec<_> = one.operators.iter().map(u64::to_string).collect();
+            let mut operators: Vec<_> = one.operators.iter().map(u64::to_string).collect();
+            operators.extend(one.retired_contract.then(|| "(old contract)".to_owned()));
             [vec![text(&one.owner), text(&operators.join(" "))], sums(Some(&one.sums))].concat()
         });
         Self { head: [&["owner", "operators"][..], &SUMS].concat(), rows: rows.collect() }
@@ -300,7 +301,7 @@ impl RewardTable {
     #[must_use]
     pub fn by_operator(all: &Rewards) -> Self {
         let mut operators = BTreeMap::<u64, Sums>::new();
-        for cluster in &all.clusters {
+        for cluster in all.clusters.iter().filter(|one| !one.retired_contract) {
             cluster.operators.iter().for_each(|id| operators.entry(*id).or_default().add(&cluster.sums));
         }
         let rows = operators.iter().map(|(id, Sums { gwei, unknown, .. })| {

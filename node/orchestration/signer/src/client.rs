@@ -291,6 +291,10 @@ impl RemoteSigner for Client {
         self.try_maintain().unwrap_or(false)
     }
 
+    fn discard(&self, signers: &[SignerId]) {
+        self.shares.discard(signers);
+    }
+
     fn status(&self) -> Status {
         let mut status = self.health.status(&self.shares);
         if let Some(ForkRow { fork, epoch, .. }) = *self.unknown_fork.lock() {

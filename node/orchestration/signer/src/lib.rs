@@ -36,6 +36,9 @@ pub trait RemoteSigner: vault::RemoteSigning + registry::ShareOpener {
     /// pending.
     fn maintain(&self) -> bool;
 
+    /// Has the signer drop shares that an earlier process gave it, except those that this one has loaded.
+    fn discard(&self, signers: &[vault::SignerId]);
+
     /// The last known status.
     fn status(&self) -> Status;
 

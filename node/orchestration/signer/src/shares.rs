@@ -1,6 +1,7 @@
 //! The shares that a node wants its signer to hold, and which of them it does hold.
 //!
-//! **Bound**: one entry for each share that the registry has armed in this process.
+//! **Bound**: one entry for each share that the registry has armed in this process, or had under a retired
+//! contract.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -39,6 +40,21 @@ impl Shares {
 
     pub(crate) fn release(&self, signer: SignerId) {
         self.set(&signer, State::Released);
+    }
+
+    /// Marks for unloading those of the shares that have no entry.
+    pub(crate) fn discard(&self, signers: &[SignerId]) {
+        let mut all = self.0.lock();
+        for signer in signers {
+            let share = EncryptedShare { signer: *signer, ciphertext: Vec::new() };
+            let entry = Entry { share, watermarks: Watermarks::default(), state: State::Released };
+            all.entry(signer.share).or_insert(entry);
+        }
+    }
+
+    /// Saves the requests to unload shares that the signer does not hold.
+    pub(crate) fn forget_released_unless(&self, is_held: impl Fn(&PublicKeyBytes) -> bool) {
+        self.0.lock().retain(|share, entry| entry.state != State::Released || is_held(share));
     }
 
     /// Up to `limit` shares that are due to be loaded.

@@ -186,7 +186,10 @@ impl Web3Signer {
         let was_failing = std::mem::replace(&mut *self.list_failure.lock(), failure).is_some();
         self.is_list_stale.fetch_or(held.is_err(), Ordering::Relaxed);
         match &held {
-            Ok(held) => self.shares.note_held(|share| held.contains(share)),
+            Ok(held) => {
+                self.shares.note_held(|share| held.contains(share));
+                self.shares.forget_released_unless(|share| held.contains(share));
+            }
             Err(error @ SignerError::Mismatch(_)) => return Err(error.clone()),
             Err(_) if was_failing => {}
             Err(error) => {
@@ -279,6 +282,11 @@ impl RemoteSigner for Web3Signer {
     fn maintain(&self) -> bool {
         let outcome = self.wait(self.try_maintain()).unwrap_or(Ok(false));
         outcome.inspect_err(|error| self.health.note_error(error)).unwrap_or(false)
+    }
+
+    fn discard(&self, signers: &[SignerId]) {
+        self.shares.discard(signers);
+        self.is_list_stale.store(true, Ordering::Relaxed);
     }
 
     fn close(&self) {

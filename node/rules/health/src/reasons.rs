@@ -1011,6 +1011,17 @@ reasons! {
         says: ("checking for a duplicate instance of this operator for one slot; duties start in the next slot"),
         remedy: "Wait a slot.",
     }
+    /// The data directory comes from a contract that SSV has replaced, and has no validator on the new one yet.
+    "contract_replaced" ContractReplaced => {
+        is: Note, fault: ThisMachine, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: (
+            "SSV replaced this network's contract, and operator ids began again: register the same operator key on the new contract \
+             (`capstan operator register`), have owners split and register their validators again, and correct any operator ids in \
+             your settings"
+        ),
+        remedy: "Take the steps for an operator of the old contract in HOODI.md.",
+    }
     /// The operator has no validator.
     "no_validators" NoValidators => {
         is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,

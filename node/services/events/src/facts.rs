@@ -122,7 +122,7 @@ pub(crate) struct Assignment {
 pub(crate) struct Refusal {
     /// Null if the registered bytes are not the length of a public key.
     pub validator: Option<PublicKeyBytes>,
-    /// `other_owner`, `signature`, `shares_length` or `committee`.
+    /// `other_owner`, `signature`, `shares_length`, `committee`, `share_keys`, `share_key_taken` or `proof`.
     pub reason: &'static str,
     /// The cause and the remedy, as human-readable text.
     pub because: &'static str,

@@ -127,6 +127,15 @@ impl EventLog {
         }
     }
 
+    /// Whether events were written before, and for the network with which the log is open.
+    ///
+    /// # Errors
+    /// The journal cannot be read.
+    pub fn has_events_of_this_network(&self) -> Result<bool, EventsError> {
+        let written: Option<(u64, String)> = self.get(JournalTable::States, NETWORK)?;
+        Ok(written.is_some_and(|(chain_id, source)| chain_id == self.0.chain_id && source == self.0.source))
+    }
+
     /// Runs work that touches the disk off the I/O threads.
     ///
     /// # Errors

@@ -9,6 +9,7 @@ mod finality;
 mod interruptions;
 mod outlook;
 mod readiness;
+mod replaced;
 mod states;
 mod validators;
 

@@ -18,6 +18,8 @@ use crate::selection::Selection;
 /// Newest bytes of the table searched for open duties at startup. Only an older version's journal has more,
 /// until it is tidied.
 const SEARCHED_BYTES: usize = 64 * 1024 * 1024;
+/// Key in the table of states: the last slot under a retired contract.
+const RETIRED_UNTIL: &[u8] = b"retired-until";
 
 /// Why the log could not be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -222,9 +224,30 @@ impl DutyLog {
         let decode = |value: Vec<u8>| {
             serde_json::from_slice(&value).map_err(|source| LogError::Decode { slot, source })
         };
-        let mut records = rows.into_values().map(decode).collect::<Result<Vec<_>, _>>()?;
+        let mut records = rows.into_values().map(decode).collect::<Result<Vec<DutyRecord>, _>>()?;
         records.retain(|record| selection.admits(record));
+        if !records.is_empty() && Some(slot) <= self.retired_until()? {
+            records.iter_mut().for_each(|record| record.retired_contract = true);
+        }
         Ok(records)
+    }
+
+    /// Notes that the duties so far were done under a contract that is now retired, and returns their last
+    /// slot. No record is rewritten: [`DutyRecord::retired_contract`] is set when it is read.
+    ///
+    /// # Errors
+    /// [`LogError`].
+    pub fn retire_contract(&self) -> Result<Option<Slot>, LogError> {
+        let Some(last) = self.newest()? else { return Ok(None) };
+        let mut batch = Batch::new();
+        batch.put(JournalTable::States, RETIRED_UNTIL, serde_json::to_vec(&last).map_err(LogError::Encode)?);
+        self.journal.commit(batch)?;
+        Ok(Some(last))
+    }
+
+    fn retired_until(&self) -> Result<Option<Slot>, LogError> {
+        let row = self.journal.get(JournalTable::States, RETIRED_UNTIL)?;
+        Ok(row.and_then(|row| serde_json::from_slice(&row).ok()))
     }
 
     /// The newest slot with a record. Proposer preferences are recorded under future slots, so they count

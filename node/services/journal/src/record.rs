@@ -165,6 +165,10 @@ pub struct DutyRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub signed_preferences: Vec<SignedProposerPreferences>,
+    /// The duty was done under a contract that the network has left since. Its operator and committee ids
+    /// are that contract's, and other operators have the same numbers now. Left out if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired_contract: bool,
 }
 
 impl DutyRecord {
@@ -213,6 +217,7 @@ impl DutyRecord {
             warnings: Vec::new(),
             block: None,
             signed_preferences: Vec::new(),
+            retired_contract: false,
         })
     }
 

@@ -45,7 +45,7 @@ impl Failures {
         if !account.missing.is_empty() && !reason(record).is_some_and(duty::FailureReason::is_own_fault) {
             if record.is_alone() {
                 increment(&mut self.alone);
-            } else {
+            } else if !record.retired_contract {
                 account
                     .missing
                     .iter()

@@ -181,6 +181,10 @@ fn beacon_error(record: &DutyRecord) -> Option<&str> {
 
 fn describe_committee(record: &DutyRecord) -> String {
     match record.own_operator {
+        Some(own) if record.retired_contract => {
+            format!(" ({} of the old contract; this node was operator {own})", operators(&record.operators))
+        }
+        None if record.retired_contract => " (on the old contract)".to_owned(),
         Some(own) if !record.operators.is_empty() => {
             format!(" ({}; this node is operator {own})", operators(&record.operators))
         }

@@ -63,7 +63,12 @@ impl NodeView for Node {
                 sums: Some(sums()),
                 ..EpochRewards::default()
             }],
-            clusters: vec![ClusterRewards { owner: "0xab".to_owned(), operators: vec![1, 4], sums: sums() }],
+            clusters: vec![ClusterRewards {
+                owner: "0xab".to_owned(),
+                operators: vec![1, 4],
+                sums: sums(),
+                retired_contract: false,
+            }],
             ..Rewards::default()
         }
     }

@@ -78,6 +78,10 @@ impl RunningNode {
         reasons.extend(self.disks.latest().into_iter().filter_map(Disk::reason));
         reasons.extend(self.log.failure().map(|why| Reason::JournalFailed { why }));
         reasons.extend(certificates::reasons());
+        let lacks_validators = || known.is_none_or(|known| !known.registry.set().has_own_share());
+        if self.comes_from_retired_contract && self.fingerprint.is_some() && lacks_validators() {
+            reasons.push(Reason::ContractReplaced);
+        }
         reasons.extend(known.map_or_else(|| vec![Reason::Starting], |known| known.reasons(conductor)));
         reasons
     }

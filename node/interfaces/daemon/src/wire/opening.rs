@@ -1,7 +1,6 @@
 //! The first part of a start, which needs no beacon node: reads files, opens the databases, and opens the
 //! API.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -28,7 +27,8 @@ use crate::lock_wait::when_free;
 use crate::node::RunningNode;
 use crate::operator_names::NamesFile;
 use crate::ports::Ports;
-use crate::setup::Setup;
+use crate::retired::{self, DataDir};
+use crate::setup::{Setup, key_text};
 use crate::slashings::Slashings;
 use crate::tasks::remote_signer::ConfiguredSigner;
 use crate::tasks::{ceremonies, standby_group};
@@ -60,15 +60,15 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
     let signer = ConfiguredSigner::read(config, rules)?;
     let standby = standby_group::member(setup)?;
 
-    let Databases { journal, history, history_at_start, chain, is_in_group } =
-        Databases::open(config.data_dir.clone(), signs).await?;
+    let Databases { journal, history, history_at_start, chain, is_in_group, has_left_contract } =
+        Databases::open(setup).await?;
+    retired::log_steps(config, has_left_contract);
     // After the databases: if two nodes share a data directory, that is the error to report.
     let key_lock = KeyLock::take(&config.p2p.key_file, !signs).await?;
     // The vault refuses too, but only once a beacon node has answered.
     if is_in_group && standby.is_none() {
         return Err(vault::HistoryError::InGroup.into());
     }
-    let journal = Arc::new(journal);
     let socket = Socket::bind(&config.data_dir);
     if let Err(error) = common::credentials::note(&config.data_dir) {
         tracing::warn!(%error, "cannot note the credentials' directory: set CREDENTIALS_DIRECTORY for commands outside the unit");
@@ -93,6 +93,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         unlisted_relays: UnlistedRelays::new(signs && lacks_builders(&config.proposals)),
         operator_names: ArcSwap::from_pointee(names),
         disks: Disks::watch(&config.data_dir)?,
+        comes_from_retired_contract: retired::has_left_one(&config.data_dir),
         started: Instant::now(),
         timeline: Mutex::default(),
         score: ArcSwapOption::empty(),
@@ -114,7 +115,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
 
 /// The files that are open as long as the node runs. The registry opens its own.
 struct Databases {
-    journal: JournalDb,
+    journal: Arc<JournalDb>,
     /// The slashing protection database; an observer has none.
     history: Option<HistoryDb>,
     /// For a backup that is taken while the node waits for a beacon node.
@@ -123,10 +124,16 @@ struct Databases {
     chain: Option<Root>,
     /// Whether the history belongs to a standby group.
     is_in_group: bool,
+    /// Whether this start took the directory off a retired contract.
+    has_left_contract: bool,
 }
 
 impl Databases {
-    async fn open(dir: PathBuf, signs: bool) -> anyhow::Result<Self> {
+    async fn open(setup: &Setup) -> anyhow::Result<Self> {
+        let dir = setup.config.data_dir.clone();
+        let rules = Arc::clone(&setup.rules);
+        let signs = setup.public_key.is_some();
+        let own_text = key_text(setup.public_key.as_ref());
         let open = move || {
             files::create_folder(&dir)?;
             // The slashing protection database is irreplaceable, so its errors are reported first.
@@ -135,16 +142,19 @@ impl Databases {
             }
             let history = signs.then(|| databases::open_history(&dir)).transpose()?;
             let chain = history.as_ref().map(interchange::stored_genesis_root).transpose()?.flatten();
+            let journal = Arc::new(when_free(&dir, JournalDb::open_or_begin_anew)?);
+            let data = DataDir {
+                dir: &dir,
+                rules: &rules,
+                own_text: &own_text,
+                history: history.as_ref(),
+                journal: &journal,
+            };
+            let has_left_contract = data.leave_retired_contract()?;
             let history_at_start = history.as_ref().map(HistoryBackup::from_db).transpose()?;
             let is_in_group =
                 history.as_ref().map(vault::group::replication_position).transpose()?.flatten().is_some();
-            Ok(Self {
-                journal: when_free(&dir, JournalDb::open_or_begin_anew)?,
-                history,
-                history_at_start,
-                chain,
-                is_in_group,
-            })
+            Ok(Self { journal, history, history_at_start, chain, is_in_group, has_left_contract })
         };
         spawn_blocking(open).await?
     }

@@ -399,3 +399,46 @@ fn one_validator_is_read_without_decoding_the_others() {
         assert_eq!([of(1), of(2)], [0, 7]);
     }
 }
+
+/// Validator 1 loses 5 gwei through operator 2.
+fn settle_with_loss(books: &Books, epoch: u64) {
+    let mut record = account(epoch);
+    record.entries[0].estimates.lost_by_operator.insert(2, 5);
+    books.write(Epoch(epoch), &record).unwrap();
+    books.make_final(Epoch(epoch)).unwrap();
+}
+
+#[test]
+fn the_operators_of_a_retired_contract_are_not_those_that_have_their_ids_now() {
+    let dir = TempDir::new().unwrap();
+    // The contract changes within the second day. Owner and ids are the same on both.
+    (0..6).for_each(|epoch| settle_with_loss(&started(&dir), epoch));
+    crate::retire_contract(dir.path(), None).unwrap();
+    let books = started(&dir);
+    (6..8).for_each(|epoch| settle_with_loss(&books, epoch));
+    crate::retire_contract(dir.path(), Some(Slot(1_000))).unwrap();
+
+    let backup = TempDir::new().unwrap();
+    fs::create_dir(backup.path().join(DAYS_FOLDER)).unwrap();
+    for (name, content) in books.backup().unwrap() {
+        fs::write(backup.path().join(DAYS_FOLDER).join(name), content.unwrap()).unwrap();
+    }
+    let restored = TempDir::new().unwrap();
+    restore_days(backup.path(), restored.path()).unwrap();
+
+    for (dir, by_day) in [(&dir, false), (&dir, true), (&restored, true)] {
+        let books = started(dir);
+        let range = Range { from_epoch: Some(0), by_day, ..Range::default() };
+        let (all, _) = ask(&books, 7, range, &Filter { each_validator: true, ..Filter::default() });
+        assert_eq!(earned(&all), bits(0..8));
+        let loss = |sums: &crate::Sums| sums.gwei.as_ref().unwrap().lost_by_operator[&2];
+        assert_eq!([loss(&all.total), loss(&all.validators[0].sums)], [10, 10]);
+        let clusters: Vec<_> =
+            all.clusters.iter().map(|one| (one.retired_contract, loss(&one.sums))).collect();
+        assert_eq!(clusters, [(false, 10), (true, 30)]);
+        assert_eq!(cells(&RewardTable::by_cluster(&all))[1]["operators"], "1 2 3 4 (old contract)");
+        assert_eq!(cells(&RewardTable::by_operator(&all))[1]["lost_eth"], "0.000000010");
+        let (of_operator, _) = ask(&books, 7, range, &Filter { operators: vec![2], ..Filter::default() });
+        assert_eq!(earned(&of_operator), bits(6..8));
+    }
+}

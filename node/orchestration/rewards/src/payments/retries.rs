@@ -70,7 +70,7 @@ impl Payments<'_> {
                 }
             };
             for claim in claims.iter_mut().filter(|claim| !claim.owed.is_certain) {
-                if let Some(history) = history {
+                if let Some(history) = history.filter(|_| !books.days.is_retired(epoch.get())) {
                     claim.owed = history.owed(self.times, claim.owner, claim.slot).and(&claim.owed);
                 }
             }

@@ -317,6 +317,20 @@ fn a_share_is_imported_once_with_its_watermarks_again_when_lost_and_deleted_at_t
 }
 
 #[test]
+fn shares_of_a_retired_contract_are_deleted_unless_they_are_registered_again() {
+    let runtime = runtime();
+    let (signer, held) = start(&runtime, routes(), chain());
+    // An earlier process imported these. The third is somebody else's.
+    held.lock().unwrap().keys.extend([1, 2, 3].map(|number| (share(number).share, share(number).secret)));
+    let vault = node(&signer, 1);
+    signer.discard(&[1, 2, 4].map(|number| share(number).signer()));
+    while signer.maintain() {}
+    let is_held = |number| held.lock().unwrap().keys.contains_key(&share(number).share);
+    assert_eq!([1, 2, 3].map(is_held), [true, false, true]);
+    sign(&vault, vote(19, 20, 1)).unwrap();
+}
+
+#[test]
 fn a_missing_key_manager_and_a_strange_certificate_are_named() {
     let runtime = runtime();
     let problem = |signer: Arc<Web3Signer>| {

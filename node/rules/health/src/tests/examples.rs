@@ -171,6 +171,7 @@ pub(super) fn example(code: Code) -> Reason {
         C::ClusterLiquidated => R::ClusterLiquidated { named, more, first_because: why },
         C::StandbyLongLease => R::StandbyLongLease { granted_seconds: 8, asked_seconds: 4 },
         C::DuplicateCheck => R::DuplicateCheck,
+        C::ContractReplaced => R::ContractReplaced,
         C::NoValidators => R::NoValidators,
         C::NothingObserved => R::NothingObserved,
     }

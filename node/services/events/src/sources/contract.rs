@@ -6,7 +6,7 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use common::time::unix_seconds;
-use registry::{Action, Activity, Entry, LogPlace, RefusalReason, Refused, ValidatorSet};
+use registry::{Action, Activity, Entry, LogPlace, Refused, ValidatorSet};
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
 use types::{Address, OperatorId, Root};
@@ -19,7 +19,7 @@ use crate::facts::{
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-const SYNC_STATE: &[u8] = b"contract";
+pub(super) const SYNC_STATE: &[u8] = b"contract";
 /// A new log starts with this many seconds of contract events, not years of them.
 const LOOK_BACK_S: u64 = 24 * 3600;
 /// How far a reorg may reach back before the first sync, in seconds.
@@ -239,7 +239,7 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
         }
         Action::ValidatorRefused(refused) => {
             let Refused { validator, owner, operators, reason } = *refused;
-            let (reason, because) = describe_refusal(reason);
+            let (reason, because) = reason.describe();
             Fact::ValidatorRefused(Refusal { validator, reason, because, cluster: cluster(owner, operators) })
         }
         Action::ValidatorRemoved { validator, owner, operators } => {
@@ -258,27 +258,5 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
             operators: operators_of(&owner),
             log: log(),
         }),
-    }
-}
-
-/// The reason's event name, and advice to the owner.
-const fn describe_refusal(reason: RefusalReason) -> (&'static str, &'static str) {
-    match reason {
-        RefusalReason::OtherOwner => (
-            "other_owner",
-            "another owner has registered this validator: remove this registration, then use `capstan validator move`",
-        ),
-        RefusalReason::Signature => (
-            "signature",
-            "the shares are not signed for this owner and its next nonce: remove the validator, and register new shares",
-        ),
-        RefusalReason::SharesLength => (
-            "shares_length",
-            "the shares have the wrong length for these operators: remove the validator, and register new shares",
-        ),
-        RefusalReason::Committee => (
-            "committee",
-            "the committee is not 4, 7, 10 or 13 known operators: remove the validator, and register it with other operators",
-        ),
     }
 }

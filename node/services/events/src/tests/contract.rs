@@ -167,3 +167,20 @@ fn an_owner_hears_of_the_operators_that_it_uses_and_of_no_others() {
     assert_eq!(kinds[..3], ["operator.fee_declared", "operator.fee_changed", "operator.removed"]);
     assert_eq!(kinds[3..], ["event.reverted"; 3]);
 }
+
+#[test]
+fn the_events_of_a_replaced_contract_stand_and_those_of_the_new_one_follow() {
+    let journal = Journal::new();
+    report(&journal, &activity(&[(2, 0xa2), (50, 0xa5)]));
+    let before = journal.ids();
+    let contract = Address::repeat_byte(2);
+    assert!(journal.log.has_events_of_this_network().unwrap() && !journal.log.follows(contract).unwrap());
+    journal.log.report_replaced_contract(Address::repeat_byte(1), contract).unwrap();
+
+    let journal = journal.restarted();
+    assert!(journal.log.follows(contract).unwrap());
+    // Both contracts were in use for a while.
+    report(&journal, &Activity { first_block: 30, ..activity(&[(40, 0xb4)]) });
+    assert_eq!(journal.ids()[..2], before);
+    assert_eq!(journal.kinds()[2..], ["log.gap", "validator.assigned"]);
+}

@@ -287,3 +287,16 @@ fn a_selection_decodes_no_other_records_in_the_table_or_the_archive() {
     }
     assert_eq!(db.archive().rows(7).unwrap().len(), 2);
 }
+
+#[test]
+fn duties_under_a_retired_contract_are_told_from_later_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::new(journal(dir.path()));
+    log.write(&[submitted(7), submitted(8)]).unwrap();
+    assert_eq!(log.retire_contract().unwrap(), Some(Slot(8)));
+    log.write(&[submitted(9)]).unwrap();
+    drop(log);
+    let log = DutyLog::new(journal(dir.path()));
+    assert_eq!(log.of_slot(Slot(8)).unwrap(), [DutyRecord { retired_contract: true, ..submitted(8) }]);
+    assert_eq!(log.of_slot(Slot(9)).unwrap(), [submitted(9)]);
+}

@@ -44,6 +44,43 @@ pub(crate) fn check(db: &RegistryDb, rules: &NetworkRules, own_text: &[u8]) -> R
     Ok(())
 }
 
+/// Binds a new registry in `dir` to a network and a key, as a start does.
+///
+/// # Errors
+/// The registry cannot be opened or written, or is bound otherwise.
+pub fn bind(dir: &std::path::Path, rules: &NetworkRules, own_text: &str) -> Result<(), RegistryError> {
+    check(&RegistryDb::open(dir)?, rules, own_text.as_bytes())
+}
+
+/// Whether the database is this network's registry of the contract `retired`. Changes nothing.
+///
+/// # Errors
+/// It is, but belongs to another operator key, or its shares were armed in another signing history than
+/// `history`.
+pub fn is_of_retired_contract(
+    db: &RegistryDb,
+    rules: &NetworkRules,
+    retired: types::Address,
+    own_text: &str,
+    history: HistoryVersion,
+) -> Result<bool, RegistryError> {
+    let has =
+        |key, value: &[u8]| db.get(RegistryTable::Binding, key).map(|row| row.as_deref() == Some(value));
+    let is_retired = has(NETWORK, rules.name.as_bytes())?
+        && has(CHAIN_ID, &rules.chain_id.to_le_bytes())?
+        && has(CONTRACT, retired.as_slice())?;
+    if !is_retired {
+        return Ok(false);
+    }
+    if !has(OPERATOR, Sha256::digest(own_text).as_slice())? {
+        return Err(RegistryError::OtherOperator);
+    }
+    if !db.rows(RegistryTable::Shares, &[])?.is_empty() {
+        check_history(db, history)?;
+    }
+    Ok(true)
+}
+
 fn display_value(what: &str, bytes: &[u8]) -> String {
     match (what, <[u8; 8]>::try_from(bytes)) {
         ("network", _) => String::from_utf8_lossy(bytes).into_owned(),

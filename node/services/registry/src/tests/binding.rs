@@ -18,7 +18,7 @@ fn written(dir: &Path, spy: &Arc<Spy>) {
     let event_at = |(index, event)| EventAt { index, topic: Root::ZERO, event: Some(event) };
     let events = (0..).zip(all).map(event_at).collect();
     let blocks = vec![EventBlock { block, timestamp: 0, events }];
-    keeper.apply(&Range { blocks, end: block, is_proven: true, holes: 0 }).unwrap();
+    keeper.apply(&Range { blocks, end: block, end_time: 0, is_proven: true, holes: 0 }).unwrap();
 }
 
 fn refused(setup: &KeeperSetup) -> RegistryError {
@@ -86,4 +86,35 @@ fn a_new_registry_beside_an_old_history_begins_anew() {
     spy.asked();
     written(dir.path(), &spy);
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Anew)]);
+}
+
+#[test]
+fn a_retired_contract_is_recognised_only_with_its_network_key_and_history() {
+    use crate::state::ports::{Armer, HistoryVersion};
+    use crate::storage::binding::is_of_retired_contract;
+
+    let dir = tempfile::tempdir().unwrap();
+    let spy = Spy::new();
+    written(dir.path(), &spy);
+    let old = setup(dir.path(), 1, &spy);
+    let own = str::from_utf8(&old.own_text).unwrap();
+    let db = store::RegistryDb::open_existing(dir.path()).unwrap();
+    let rules = rules_with(Address::repeat_byte(0xc1), 0);
+    let retired = old.rules.contract;
+    let history = spy.history_version();
+
+    assert!(is_of_retired_contract(&db, &rules, retired, own, history).unwrap());
+    assert!(!is_of_retired_contract(&db, &rules, Address::repeat_byte(0xc2), own, history).unwrap());
+    let mut renamed = (*rules).clone();
+    renamed.name = "other".to_owned();
+    let mut other_chain = (*rules).clone();
+    other_chain.chain_id = 77;
+    for other in [renamed, other_chain] {
+        assert!(!is_of_retired_contract(&db, &other, retired, own, history).unwrap());
+    }
+    let with_other_key = is_of_retired_contract(&db, &rules, retired, "other", history);
+    assert!(matches!(with_other_key, Err(RegistryError::OtherOperator)));
+    let replaced = HistoryVersion { id: store::FileId([0xee; 16]), ..history };
+    let with_other_history = is_of_retired_contract(&db, &rules, retired, own, replaced);
+    assert!(matches!(with_other_history, Err(RegistryError::HistoryMissing)));
 }

@@ -8,8 +8,9 @@ use std::os::unix::fs::PermissionsExt;
 
 use anyhow::Context;
 use daemon::config::NodeConfig;
-use daemon::inspection::{self, Keys, Stored};
+use daemon::inspection::{self, Inspected, Keys, Stored};
 use daemon::rehearsal::{NotTaken, Operator, rehearse};
+use daemon::retired;
 use futures::future::join_all;
 use health::Reason;
 use registry::{Probe, Timing};
@@ -53,13 +54,48 @@ pub(crate) async fn check(
     keys: Option<&Keys>,
     out: Output,
 ) -> StartupForecast {
-    let stored = match inspect(config, rules, keys).await {
-        Ok(stored) => stored,
+    let inspected = match inspect(config, rules, keys).await {
+        Ok(inspected) => inspected,
         Err(refusal) => {
             let findings = keys.iter().map(|_| shares::not_known("see `databases`")).collect();
             return StartupForecast { databases: Some(*refusal), findings, ..StartupForecast::default() };
         }
     };
+    let of_contract = retired_contract(config, &inspected, keys.is_some());
+    let mut forecast = Box::pin(forecast(config, rules, keys, inspected.stored, out)).await;
+    forecast.findings.extend(of_contract);
+    forecast
+}
+
+/// What is left to do for a data directory that comes from a retired contract.
+fn retired_contract(config: &NodeConfig, inspected: &Inspected, signs: bool) -> Vec<Finding> {
+    const WHAT: &str = "contract";
+    let advice = "see HOODI.md in the manual";
+    let mut findings = Vec::new();
+    if inspected.leaves_contract {
+        let detail = "the registry is of a contract that SSV has replaced: the next start begins a new one, and keeps slashing \
+                      protection, duty records, events and rewards";
+        findings.push(Grade::Ok.of(WHAT, detail, ""));
+    } else if !retired::has_left_one(&config.data_dir) {
+        return findings;
+    }
+    let has_shares = |stored: &Stored| !stored.signing.is_empty() || !stored.not_signing.is_empty();
+    if signs && !inspected.stored.as_ref().is_some_and(has_shares) {
+        findings.push(
+            Grade::Warning.of(WHAT, Reason::ContractReplaced, advice).because(Reason::ContractReplaced),
+        );
+    }
+    findings.extend(retired::doubtful_settings(config).map(|detail| Grade::Warning.of(WHAT, detail, advice)));
+    findings
+}
+
+async fn forecast(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    keys: Option<&Keys>,
+    stored: Option<Stored>,
+    out: Output,
+) -> StartupForecast {
     let databases = stored.as_ref().map(|stored| {
         Grade::Ok.of("databases", format!("usable; the registry is at block {}", stored.block), "")
     });
@@ -85,11 +121,11 @@ async fn inspect(
     config: &NodeConfig,
     rules: &NetworkRules,
     keys: Option<&Keys>,
-) -> Result<Option<Stored>, Box<Finding>> {
+) -> Result<Inspected, Box<Finding>> {
     let dir = &config.data_dir;
     let names = ["history.redb", "registry", "journal"];
     if names.iter().all(|name| matches!(dir.join(name).try_exists(), Ok(false))) {
-        return Ok(None);
+        return Ok(Inspected::default());
     }
     let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
         Exit::Ok | Exit::Failed if !is_content_error(error) => {
