@@ -68,10 +68,9 @@ impl History {
         blocks.push(last_own.map(|event| chain::log(&event)).collect());
         for (number, of_owner) in (0..).zip(strangers.chunk_by(|a, b| a.owner() == b.owner())) {
             let operators = [0, 1, 2, 3].map(|place| 5 + (3 * number) % (last_operator - 7) + place);
-            let added = |(count, one): (u32, &Registration)| {
+            let shares = of_owner.par_iter().map(|one| one.shares(&operators)).collect::<Result<Vec<_>>>()?;
+            let added = |((count, one), shares): ((u32, &Registration), Vec<u8>)| {
                 operators.iter().for_each(|id| *counts.entry(*id).or_default() += 1);
-                // Of four shares nobody here opens any.
-                let shares = [one.signature.0.to_vec(), vec![7; 4 * (48 + 256)]].concat();
                 let (owner, operator_ids, public_key) = (one.owner(), operators.into(), one.key.0.into());
                 let cluster = tuple(count);
                 chain::log(&RegistryEvent::ValidatorAdded {
@@ -82,7 +81,7 @@ impl History {
                     cluster,
                 })
             };
-            blocks.push((1..).zip(of_owner).map(added).collect());
+            blocks.push((1..).zip(of_owner).zip(shares).map(added).collect());
         }
         let mut events: BTreeMap<u64, _> = (2..).zip(blocks).collect();
         let (last, late) = events.pop_last().context("no block")?;

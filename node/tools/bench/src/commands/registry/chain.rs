@@ -5,6 +5,7 @@ use alloy_primitives::{Bloom, BloomInput, U256, hex, keccak256};
 use anyhow::Result;
 use contracts_abi::{Cluster, RegistryEvent};
 use parking_lot::RwLock;
+use rayon::prelude::*;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -63,10 +64,11 @@ impl Chain {
         let mut events = BTreeMap::from([(shape.first, Vec::from(operators))]);
         let blocks = shape.head.saturating_sub(shape.first).saturating_sub(1);
         let count = u64::try_from(registrations.len())?.max(1);
-        for (index, registration) in (0..).zip(registrations) {
+        let logs = registrations.par_iter().map(registration).collect::<Result<Vec<_>>>()?;
+        for (index, log) in (0..).zip(logs) {
             let place = blocks.saturating_mul(index) / count;
             let number = shape.first.saturating_add(1).saturating_add(place);
-            events.entry(number).or_default().push(self::registration(registration));
+            events.entry(number).or_default().push(log);
         }
         Ok(Self::of(shape, events, unix_seconds()?))
     }
@@ -255,10 +257,8 @@ pub fn operator(operator_id: u64, key: &str) -> Log {
     log(&RegistryEvent::OperatorAdded { operator_id, owner, public_key: key.into(), fee: U256::ZERO })
 }
 
-fn registration(registration: &Registration) -> Log {
-    // Of four shares nobody here opens any.
-    let shares = [registration.signature.0.to_vec(), vec![7; OPERATORS.len() * (48 + 256)]].concat();
-    validator(registration.owner(), &OPERATORS, &registration.key, shares)
+fn registration(registration: &Registration) -> Result<Log> {
+    Ok(validator(registration.owner(), &OPERATORS, &registration.key, registration.shares(&OPERATORS)?))
 }
 
 /// A validator of these operators. `shares` begin with the signature of owner and nonce.

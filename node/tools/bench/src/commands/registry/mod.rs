@@ -1,5 +1,5 @@
 //! `scripts/bench registry`: a first start on a long history, against the raw verification of the signatures
-//! in it.
+//! and share keys in it.
 //!
 //! The registrations lie on disk. An execution client in this process answers with them over HTTP; a node
 //! reads them, holds each block against its header, verifies, applies and commits them. The raw rate is that
@@ -15,14 +15,14 @@ use anyhow::{Context, Result, ensure};
 use bench::goals;
 use bench::measure::compare;
 use bench::verdict::Verdict;
-use crypto::bls::{PublicKey, Signature, SignedBy, verify_distinct};
+use crypto::bls::{PublicKey, Sharing, Signature, SignedBy, verify_distinct, verify_sharings};
 use crypto::owner_nonce;
 use std::io::Write;
 use std::num::NonZero;
 use std::sync::Arc;
 use types::Root;
 
-use self::chain::{Chain, Shape};
+use self::chain::{Chain, OPERATORS, Shape};
 use self::client::Pace;
 use self::corpus::Registration;
 use self::node::Node;
@@ -63,15 +63,17 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
 /// What a registration says, as points.
 struct Claim {
     root: Root,
-    key: PublicKey,
+    /// The validator's, then the share keys.
+    keys: Vec<PublicKey>,
     signature: Signature,
 }
 
 impl Claim {
     fn read(registration: &Registration) -> Result<Self> {
+        let key = PublicKey::from_bytes(&registration.key).ok().context("a key is no point")?;
         Ok(Self {
             root: owner_nonce::message(&registration.owner(), registration.nonce()),
-            key: PublicKey::from_bytes(&registration.key).ok().context("a key is no point")?,
+            keys: [vec![key], registration.share_keys(&OPERATORS)?].concat(),
             signature: Signature::from_bytes(&registration.signature)
                 .ok()
                 .context("a signature is no point")?,
@@ -95,7 +97,10 @@ fn verify(claims: &[Claim]) -> Result<()> {
 fn holds(claims: &[Claim]) -> bool {
     let signed = claims
         .iter()
-        .map(|claim| (claim.root, SignedBy { public_key: &claim.key, signature: &claim.signature }));
+        .map(|claim| (claim.root, SignedBy { public_key: &claim.keys[0], signature: &claim.signature }));
     let items: Vec<_> = signed.collect();
-    verify_distinct(&items, &mut rand::rng()).into_iter().all(|holds| holds)
+    let sharings: Vec<_> =
+        claims.iter().map(|claim| Sharing { operators: &OPERATORS, keys: &claim.keys }).collect();
+    let verdicts = [verify_distinct(&items, &mut rand::rng()), verify_sharings(&sharings, &mut rand::rng())];
+    verdicts.into_iter().flatten().all(|holds| holds)
 }

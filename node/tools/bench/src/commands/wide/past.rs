@@ -10,21 +10,20 @@ use anyhow::{Context, Result};
 use bench::main_network::{Strangers, cache};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
+use rayon::prelude::*;
 use registry::{BlockRef, Member, OperatorRow, OwnerRow, ValidatorRow};
 use ssz::Encode;
 use store::{Batch, RegistryDb, RegistryTable};
 use types::{Address, PublicKeyBytes};
 
 use crate::commands::registry::chain::{Log, hash, operator, validator};
-use crate::commands::registry::corpus::{self, PER_OWNER};
+use crate::commands::registry::corpus::{self, PER_OWNER, Registration};
 
 /// The block of the contract's deployment, and the last that a written registry has.
 const FIRST_BLOCK: u64 = 1;
 /// Blocks over which strangers register. That is denser than on the main network, so that a reading by blocks
 /// takes more at once.
 const REGISTERING: usize = 26_000;
-/// Bytes of a share in a registration: its key and its ciphertext.
-const SHARE: usize = 48 + 256;
 /// Rows in one commit.
 const TOGETHER: usize = 10_000;
 
@@ -46,15 +45,15 @@ impl Past {
     pub fn to_be_read(strangers: &Strangers, count: usize) -> Result<Self> {
         let operators = strangers.operators().map(|(id, key)| operator(id.get(), &key.to_base64()));
         let mut past = Self { logs: [(FIRST_BLOCK, operators.collect())].into(), ..Self::default() };
-        let mut rng = ChaCha20Rng::seed_from_u64(3);
-        for (number, registration) in corpus::open(count)?.iter().enumerate() {
+        let registrations = corpus::open(count)?;
+        let log = |(number, registration): (usize, &Registration)| {
             let committee = strangers.committee_of(number).context("a stranger without a committee")?;
             let members: Vec<_> = committee.operators.iter().map(|id| id.get()).collect();
-            let mut shares = vec![0; members.len() * SHARE];
-            rng.fill_bytes(&mut shares);
-            let shares = [registration.signature.0.as_slice(), &shares].concat();
+            Ok(validator(registration.owner(), &members, &registration.key, registration.shares(&members)?))
+        };
+        let logs = registrations.par_iter().enumerate().map(log).collect::<Result<Vec<_>>>()?;
+        for (number, (registration, log)) in registrations.iter().zip(logs).enumerate() {
             let block = FIRST_BLOCK + 1 + u64::try_from(number * REGISTERING / count)?;
-            let log = validator(registration.owner(), &members, &registration.key, shares);
             past.logs.entry(block).or_default().push(log);
             past.validators.push(registration.key);
         }
@@ -66,7 +65,7 @@ impl Past {
     /// main network's a third of an hour.
     pub fn read_already(strangers: &Strangers, count: usize) -> Result<Self> {
         let validators: Vec<_> = (0..count).map(Strangers::key_of).collect();
-        let data = cache::folder()?.join(format!("registry-{count}-{}", fingerprint(strangers)));
+        let data = cache::folder()?.join(format!("read-registry-{count}-{}", fingerprint(strangers)));
         if !data.exists() {
             let partial = tempfile::tempdir_in(cache::folder()?)?;
             write_registry(&RegistryDb::open(partial.path())?, strangers, &validators)?;
@@ -120,6 +119,10 @@ fn write_registry(db: &RegistryDb, strangers: &Strangers, validators: &[PublicKe
     for cursor in ["", "proven"] {
         batch.put(RegistryTable::Cursor, cursor, block.to_bytes());
     }
+    // Otherwise the node would check the made-up share keys, and drop these validators.
+    let recipients = serde_json::json!({ "known_from": 0, "spared": {}, "replaced": [] });
+    let reading = serde_json::json!({ "has_checked_keys": true, "is_exact": true, "recipients": recipients });
+    batch.put(RegistryTable::Cursor, "reading", serde_json::to_vec(&(block.hash, reading))?);
     db.commit(batch)?;
     Ok(())
 }
