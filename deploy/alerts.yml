@@ -742,7 +742,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Operator {{ $labels.operator }} signs different builder registrations: {{ $labels.differs }}"
-          description: "Registrations need a quorum for the same values. Agree on proposals.gas_limit with that operator."
+          description: "Registrations need a quorum for the same values. Agree on proposals.gas_limit with that operator, or from Gloas on, on proposals.gloas_gas_limit."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanregistrationsdiffer'
 
       - alert: CapstanNothingObserved

@@ -96,6 +96,7 @@ impl Setup {
         operator::ProposalConfig {
             graffiti,
             gas_limit: section.gas_limit,
+            gloas_gas_limit: section.gloas_gas_limit,
             builder: section.builder,
             builder_boost_factor: section.builder_boost_factor,
             delay_millis: section.delay_ms,

@@ -381,6 +381,7 @@ impl Overview {
             directory: Arc::clone(&self.directory),
             statuses: self.statuses.clone(),
             duty_cache: Arc::clone(&self.duty_cache),
+            recipients: self.freshness.proposal_recipients(),
             registry_view: Arc::clone(registry_view),
             wake_fetcher: Arc::default(),
         };

@@ -11,6 +11,7 @@ pub(crate) mod exits;
 pub(crate) mod fee_recipient_changes;
 pub(crate) mod head_events;
 mod in_group;
+mod late_duties;
 pub(crate) mod plan;
 pub(crate) mod ranking;
 pub(crate) mod reminders;
@@ -38,8 +39,8 @@ use crate::safety::used_slots::SentSlots;
 use crate::schedule::assign::{RunnerFactory, SlotRunners};
 use crate::schedule::begun_preferences::StartedPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
-use crate::schedule::plan::{DutyPlan, PlanInputs};
-use crate::state::directory::RegistrySnapshot;
+use crate::schedule::plan::{DutyPlan, PlanInputs, PreferencePlans};
+use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
 use crate::state::heads::SeenHead;
@@ -80,11 +81,12 @@ pub(crate) struct PreparedCommitteeDuty {
 /// instance (a second node with our operator key). The administrator may have started a replacement node in
 /// the meantime.
 const MAX_ABSENCE_SLOTS: u64 = 3;
-/// When the scheduler checks the duty cache for newly assigned proposals during an epoch's last slot. Each
-/// value is an offset from the slot's start, in twelfths of a slot.
-const LAST_SLOT_POLLS_TWELFTHS: [u64; 2] = [6, 10];
 /// The reason recorded for duties that are skipped during the search for a duplicate instance.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
+
+/// The reason recorded for proposer preferences whose fee recipient the registry could not tell in time.
+const RECIPIENT_UNKNOWN: &str =
+    "the registry did not know the fee recipient as of the start of the previous epoch";
 
 /// The reason recorded for aggregates and contributions that are skipped under load.
 const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
@@ -213,33 +215,13 @@ impl DutyScheduler {
 
     /// Prepares and starts all duties of `slot`.
     async fn run_slot(&mut self, slot: Slot) {
+        // Read before planning: duties that arrive in between must not be taken for planned.
+        let had_ptc_duties = self.duty_cache.knows_ptc_duties(self.epoch_of(slot));
         let prepared = self.prepare_slot_duties(slot).await;
         self.send_registrations(slot);
         self.begin_committee_duties(slot, prepared).await;
         self.routes.send_slot_tick(slot).await;
-        self.send_late_preferences(slot).await;
-    }
-
-    /// Sends proposer preferences for proposals that we learn of late, during an epoch's last slot. A reorg
-    /// in that slot can make our validator the proposer of the very next slot. Its preferences must be sent
-    /// now, because they are useless once the proposal's slot has begun.
-    async fn send_late_preferences(&mut self, slot: Slot) {
-        let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
-        if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
-            return;
-        }
-        for twelfths in LAST_SLOT_POLLS_TWELFTHS {
-            clock.sleep_until_slot_offset(slot, (clock.slot_millis() / 12).saturating_mul(twelfths)).await;
-            if clock.slot() != slot || self.is_ahead_of_chain(slot) {
-                return;
-            }
-            let snapshot = self.snapshot();
-            let plans = self.plan_preferences(slot, &snapshot);
-            if !plans.is_empty() {
-                let watermarks = self.share_watermarks(slot, &snapshot).await;
-                self.dispatch_duties(slot, plans, (&snapshot, &watermarks)).await;
-            }
-        }
+        self.send_late_duties(slot, had_ptc_duties).await;
     }
 
     /// Waits until the node may perform duties, and returns the first slot in which it does. That is never
@@ -304,6 +286,14 @@ impl DutyScheduler {
         self.context.journal.queue_write(slot, committee);
     }
 
+    /// Records the proposer preferences for `slot` as failed, if they have waited for the registry until now.
+    fn fail_missed_preferences(&self, slot: Slot) {
+        for (committee, duty) in self.preferences.missed_in(slot) {
+            tracing::warn!(%slot, validator = %duty.validator_index, "proposer preferences not signed: {RECIPIENT_UNKNOWN}; check the execution client");
+            self.fail_duties(slot, *committee, std::slice::from_ref(duty), Some(RECIPIENT_UNKNOWN));
+        }
+    }
+
     /// Sheds load by removing aggregates and sync contributions from `plans`, if the node is short of CPU
     /// time and has recently failed attestations or sync committee messages.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
@@ -337,6 +327,7 @@ impl DutyScheduler {
         let watermarks = self.share_watermarks(slot, &snapshot).await;
         let mut plans = self.plan_duties(slot, &snapshot, &watermarks);
         self.shed_load(slot, &mut plans);
+        self.fail_missed_preferences(slot);
         let changes = self.plan_recipient_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().merge(plan);
@@ -456,20 +447,26 @@ impl DutyScheduler {
     }
 
     /// Plans the signing of proposer preferences for our proposals after `slot`. Each proposal is planned
-    /// once, and again if its dependent root changes. Skips proposals in a fork that this node does not
-    /// support.
+    /// once its fee recipient is known, and again if its dependent root changes. Skips proposals in a fork
+    /// that this node does not support.
     fn plan_preferences(&mut self, slot: Slot, snapshot: &SlotSnapshot) -> BTreeMap<CommitteeId, DutyPlan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.filter_unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
-        let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
-        let planned = plans.values().flat_map(|plan| plan.preferences.iter().map(move |one| (plan, one)));
-        for (plan, (duty, preferences)) in planned {
+        let recipients = self.context.freshness.proposal_recipients();
+        let recipient = |own: &OwnValidator, epoch| recipients.at_cutoff(own, epoch);
+        let PreferencePlans { ready: plans, waiting } =
+            plan::plan_preferences(&self.plan_inputs(snapshot), &proposals, recipient);
+        let count = waiting.len();
+        if self.preferences.set_waiting(waiting) && count > 0 {
+            tracing::info!(%slot, count, "proposer preferences wait for the registry to tell their fee recipient");
+        }
+        for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
             // Log the gas limit and fee recipient. A quorum of operators must sign the same two values, so
             // operators need to compare them if the duty fails.
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
-                fee_recipient = %preferences.fee_recipient, follows_committee = plan.follows_gas_limit.contains(&duty.validator_index),
+                fee_recipient = %preferences.fee_recipient,
                 "proposer preferences scheduled for builders"
             );
             self.preferences.mark_started(duty.slot, duty.validator_index, preferences.dependent_root);
@@ -506,12 +503,14 @@ impl DutyScheduler {
         watermarks: &ShareWatermarks,
     ) -> SlotRunners {
         let Some(committee) = snapshot.directory.committee(id) else { return SlotRunners::default() };
+        let recipients = self.context.freshness.proposal_recipients();
         let factory = RunnerFactory {
             rules: self.context.clock.rules(),
             own: self.context.identity.id,
             committee,
             slot,
             highest_block: &|share| watermarks.block_watermark(share),
+            bid_recipient: &|own| recipients.at_cutoff(own, self.epoch_of(slot)),
         };
         factory.build_runners(plan)
     }

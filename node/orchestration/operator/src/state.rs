@@ -9,6 +9,7 @@ pub(crate) mod duty_fetcher;
 pub(crate) mod duty_view;
 pub(crate) mod epoch_position;
 pub(crate) mod exits;
+pub(crate) mod fee_recipients;
 pub(crate) mod foreign_refresh;
 pub(crate) mod heads;
 pub(crate) mod own_refresh;

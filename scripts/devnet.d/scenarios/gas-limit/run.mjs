@@ -1,4 +1,4 @@
-// Two operators of four set a gas limit and the others none: registrations before Gloas, and preferences from then on, have their quorum for it.
+// Two operators of four set a gas limit and the others none: registrations have their quorum for it, and from Gloas on the preferences name the scheduled one.
 import { claimBlocks, noteRefusals } from "../../judge/claims.mjs";
 import { claimRegistrations, withoutGasLimit } from "../../judge/gas-limit.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
@@ -10,6 +10,8 @@ import { slotsOf, windowOf } from "../../lib/window.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 const GLOAS = 3;
+/** Neither the default nor the schedule's, which is the chain's. */
+const CHOSEN = 45_000_000;
 
 /** @satisfies {Plan} */
 export const TWO_GAS_LIMITS = {
@@ -22,7 +24,7 @@ export const TWO_GAS_LIMITS = {
   forks: { fulu: 0, boole: 1, gloas: GLOAS },
   shardCommitteePeriod: 64,
   asksBuilder: true,
-  gasLimits: { 3: GAS_LIMIT, 4: GAS_LIMIT },
+  gasLimits: { 3: CHOSEN, 4: CHOSEN },
 };
 
 const FOLLOWERS = [1, 2];
@@ -36,17 +38,17 @@ function claimPreferences({ evidence, plan, report }) {
   for (const operator of plan.operators) {
     const accepted = valueAt(evidence.traffic, operator).items("proposer_preferences", PROPOSING).filter(({ isAccepted, slot, validator }) => isAccepted && validator === evidence.proposerOf(slot));
     const missing = withoutGasLimit(due, accepted.map(({ slot, detail }) => ({ key: slot, gasLimit: detail.gasLimit })), GAS_LIMIT);
-    report.check(`the beacon node takes every proposer's preferences from operator ${operator}, with the gas limit ${GAS_LIMIT}`, missing.length === 0, `${span(PROPOSING)}: ${due.length - missing.length} of ${due.length}${examples(missing)}`);
+    report.check(`the beacon node takes every proposer's preferences from operator ${operator}, with the scheduled gas limit ${GAS_LIMIT}`, missing.length === 0, `${span(PROPOSING)}: ${due.length - missing.length} of ${due.length}${examples(missing)}`);
   }
 }
 
 /** @param {Network} net */
 export async function runGasLimit(net) {
-  net.report.section(`operators ${FOLLOWERS.join(" and ")} set no gas limit, the others ${GAS_LIMIT}`);
+  net.report.section(`operators ${FOLLOWERS.join(" and ")} set no gas limit, the others ${CHOSEN} for registrations`);
   await net.reach(PROPOSING.to);
   const all = { from: REGISTERING.from, to: PROPOSING.to };
   await net.readLedgers(all);
-  claimRegistrations(net, REGISTERING, { gasLimit: GAS_LIMIT, followers: FOLLOWERS });
+  claimRegistrations(net, REGISTERING, { gasLimit: CHOSEN, followers: FOLLOWERS });
   claimPreferences(net);
   claimBlocks(net, PROPOSING);
   noteLedgers(net, all);

@@ -61,9 +61,36 @@ fn a_pruned_client_fails_unless_another_one_has_the_history() {
     }
 }
 
+/// The configuration of a beacon node on the sample network.
+fn local_spec() -> Value {
+    let mut spec: Value = serde_json::from_str(test_support::beacon_node::SPEC).unwrap();
+    spec["data"]["DEPOSIT_CHAIN_ID"] = "31337".into();
+    spec
+}
+
+#[test]
+fn from_gloas_on_the_gas_limit_is_held_against_the_schedule() {
+    let mut spec = local_spec();
+    spec["data"]["GLOAS_FORK_EPOCH"] = "1".into();
+    spec["data"]["GAS_LIMIT_SCHEDULE"] = serde_json::json!([{ "EPOCH": "1", "GAS_LIMIT": "200000000" }]);
+    let place = place_with(&node::start_with_spec(&spec), &node::start_chain(0, 300));
+    place.write("network.toml", include_str!("../../../../rules/types/samples/local.toml"), 0o644);
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    for (setting, grade, ours) in [
+        ("gas_limit = 55000000", "ok", "200000000 as scheduled (proposals.gas_limit has no effect"),
+        ("gloas_gas_limit = 55000000", "warning", "55000000 as configured, and 200000000"),
+    ] {
+        place.write("capstan.toml", &format!("{config}\n[proposals]\n{setting}"), 0o600);
+        let printed = place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout;
+        let report: Value = serde_json::from_str(&printed).unwrap();
+        let found = finding(&report, "gas limit");
+        assert!(found["grade"] == grade && found["detail"].as_str().unwrap().starts_with(ours), "{found}");
+    }
+}
+
 #[test]
 fn the_gas_limit_is_held_against_the_chains() {
-    let place = place_with(&node::start(), &node::start_chain(0, 300));
+    let place = place_with(&node::start_with_spec(&local_spec()), &node::start_chain(0, 300));
     place.write("network.toml", include_str!("../../../../rules/types/samples/local.toml"), 0o644);
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
     for (setting, grade, ours) in [("", "warning", "36000000"), ("gas_limit = 55000000", "ok", "55000000")] {

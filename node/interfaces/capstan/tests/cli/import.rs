@@ -85,6 +85,23 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
 }
 
 #[test]
+fn each_gas_limit_is_imported_for_its_own_side_of_gloas() {
+    let place = Place::new();
+    place.operator_key();
+    let variables = "BEACON_NODE_ADDR=http://127.0.0.1:1\nETH_1_ADDR=ws://127.0.0.1:3\n\
+                     PRIVATE_KEY_FILE=operator.json\nPASSWORD_FILE=operator.pass\n";
+    for (name, imported) in [
+        ("EXPERIMENTAL_GAS_LIMIT", [Some(150_000_000), None]),
+        ("EXPERIMENTAL_GAS_LIMIT_EPBS", [None, Some(150_000_000)]),
+    ] {
+        place.write("go", &format!("{variables}{name}=150000000\n"), 0o600);
+        place.json(&["import", "ssv", "go", "--out", name]);
+        let proposals = written(&place, name).proposals;
+        assert_eq!([proposals.gas_limit, proposals.gloas_gas_limit], imported);
+    }
+}
+
+#[test]
 fn stray_spaces_and_old_line_ends_change_nothing_and_a_default_network_is_named() {
     let place = Place::new();
     place.operator_key();

@@ -49,7 +49,7 @@ impl TryFrom<Value> for BuilderSection {
             .filter(|parsed| ["http", "https"].contains(&parsed.scheme()) && url.len() <= MAX_URL);
         let parsed =
             parsed.ok_or("url must start with http:// or https:// and be at most 2048 bytes long")?;
-        let auth_data = auth_data(text("auth_data")?, &url, &parsed)?;
+        let auth_data = auth_data(text("auth_data")?, &url)?;
         let mut number = |name| {
             let number = |text: String| {
                 spelling::number(name, &text).ok_or("amounts and factors must be whole numbers")
@@ -77,10 +77,10 @@ impl TryFrom<Value> for BuilderSection {
 
 /// Parses `auth_data`. The default is the lower-case host, as builders and other clients expect
 /// (builder-specs).
-fn auth_data(given: Option<String>, text: &str, url: &Url) -> Result<AuthData, &'static str> {
+fn auth_data(given: Option<String>, text: &str) -> Result<AuthData, &'static str> {
     let bytes = match given {
         Some(given) => hex::decode(given.trim().trim_start_matches("0x")).ok(),
-        None if text.is_ascii() => url.host_str().map(|host| host.as_bytes().to_vec()),
+        None if text.is_ascii() => duty::sign_only::default_auth_data(text),
         None => {
             return Err(
                 "url is not ASCII: write it in ASCII, or set the auth_data that the builder specifies",

@@ -40,6 +40,7 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
             .then_some("is far from any public network's: give it in gas, such as 60000000")
     };
     doubt("proposals.gas_limit", proposals.gas_limit.and_then(odd_limit));
+    doubt("proposals.gloas_gas_limit", proposals.gloas_gas_limit.and_then(odd_limit));
     let in_wei = |gwei: u64| {
         (MAX_BID_GWEI..u64::MAX)
             .contains(&gwei)
@@ -49,6 +50,10 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
     for (position, entry) in proposals.owners.iter().enumerate() {
         doubt(&format!("proposals.owners[{position}].gas_limit"), entry.rules.gas_limit.and_then(odd_limit));
+        doubt(
+            &format!("proposals.owners[{position}].gloas_gas_limit"),
+            entry.rules.gloas_gas_limit.and_then(odd_limit),
+        );
         doubt(&format!("proposals.owners[{position}]"), entry.rules.min_bid.and_then(in_wei));
     }
 

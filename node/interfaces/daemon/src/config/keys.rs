@@ -152,6 +152,7 @@ pub const KEYS: &[Key] = &[
     Key::new("committees.acknowledged", Kind::Observed(Observed::Committees)).or(""),
     Key::new("proposals.graffiti", Kind::Text).or("capstan").free_text(),
     Key::new("proposals.gas_limit", Kind::Number(1, u64::MAX)),
+    Key::new("proposals.gloas_gas_limit", Kind::Number(1, u64::MAX)),
     Key::new("proposals.builder", YES_NO).or("true"),
     Key::new("proposals.builder_boost_factor", Kind::Number(0, u64::MAX)).or("100"),
     Key::new("proposals.delay_ms", Kind::Number(0, MAX_DELAY_MS)).or("0"),
@@ -213,7 +214,7 @@ pub const KEYS: &[Key] = &[
     Key::new("dkg.tls_cert_file", Kind::Path),
     Key::new("dkg.tls_key_file", Kind::Path),
     Key::new("dkg.results_dir", Kind::Path).or("ceremonies"),
-    Key::new("dkg.protocol_version", Kind::Text).or(ceremony::VERSION),
+    Key::new("dkg.protocol_version", Kind::Text),
     Key::new("log.level", Kind::Text).or("info").flag("log-level"),
     Key::new("log.format", Kind::Word(&["text", "json"])).or("text").flag("log-format"),
 ];

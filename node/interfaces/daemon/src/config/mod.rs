@@ -179,8 +179,10 @@ impl CommitteesSection {
 pub struct ProposalsSection {
     /// Up to 32 bytes.
     pub graffiti: String,
-    /// For builder registrations and proposer preferences; follows the committee if unset.
+    /// For builder registrations, which end with Gloas; follows the committee if unset.
     pub gas_limit: Option<u64>,
+    /// For proposer preferences, from Gloas on; the network's scheduled one if unset.
+    pub gloas_gas_limit: Option<u64>,
     /// Use builders (MEV).
     pub builder: bool,
     /// 0 prefers local blocks, 100 the higher value, 2^64-1 builders.
@@ -352,8 +354,8 @@ pub struct DkgSection {
     pub tls_key_file: Option<PathBuf>,
     /// Where finished ceremonies are stored.
     pub results_dir: PathBuf,
-    /// The version to announce.
-    pub protocol_version: String,
+    /// The version to announce in place of ours of the same major version.
+    pub protocol_version: Option<String>,
 }
 
 /// `[log]`

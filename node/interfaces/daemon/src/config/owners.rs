@@ -44,6 +44,7 @@ impl TryFrom<Value> for OwnerSection {
                     rules.builder = Some(is_on.map_err(|_| "builder must be true or false")?);
                 }
                 "gas_limit" => rules.gas_limit = Some(number()?),
+                "gloas_gas_limit" => rules.gloas_gas_limit = Some(number()?),
                 "builder_boost_factor" => rules.builder_boost_factor = Some(number()?),
                 "min_bid_gwei" => rules.min_bid = Some(number()?),
                 "builders" => {
@@ -54,13 +55,16 @@ impl TryFrom<Value> for OwnerSection {
                 }
                 _ => {
                     return Err(format!(
-                        "unknown key {name}: expected owner, builder, builder_boost_factor, gas_limit, min_bid_gwei or builders"
+                        "unknown key {name}: expected owner, builder, builder_boost_factor, gas_limit, gloas_gas_limit, min_bid_gwei or builders"
                     ));
                 }
             }
         }
         if rules.gas_limit == Some(0) {
             return Err("gas_limit must be above 0".to_owned());
+        }
+        if rules.gloas_gas_limit == Some(0) {
+            return Err("gloas_gas_limit must be above 0".to_owned());
         }
         Ok(Self { owner: owner.ok_or("owner is required")?, rules })
     }
@@ -75,6 +79,7 @@ impl OwnerSection {
             builder: rules.builder,
             builder_boost_factor: rules.builder_boost_factor,
             gas_limit: rules.gas_limit,
+            gloas_gas_limit: rules.gloas_gas_limit,
             min_bid_gwei: rules.min_bid,
             builders: rules.builders.as_ref().map(|all| all.iter().map(|one| one.name.clone()).collect()),
             validators: None,

@@ -12,7 +12,7 @@ use crate::config::spelling::uncommented;
 use crate::errors::usage;
 
 /// Anchor's flag, our key, its default.
-const SETTINGS: [(&str, &str, Option<&str>); 7] = [
+const SETTINGS: [(&str, &str, Option<&str>); 8] = [
     ("--beacon-nodes", "beacon.urls", Some("http://localhost:5052")),
     ("--execution-rpc", "execution.urls", Some("http://localhost:8545")),
     ("--enr-address", "p2p.external_address", None),
@@ -20,6 +20,7 @@ const SETTINGS: [(&str, &str, Option<&str>); 7] = [
     ("--discovery-port", "p2p.udp_port", None),
     ("--metrics-port", "metrics.port", None),
     ("--gas-limit", "proposals.gas_limit", None),
+    ("--gas-limit-epbs", "proposals.gloas_gas_limit", None),
 ];
 const API_PORT: &str = "5062";
 
@@ -88,6 +89,8 @@ pub(super) fn settings(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
             Some(urls) if key.ends_with(".urls") => {
                 set(&mut settings, key, common::urls::split_if_list(urls));
             }
+            // Anchor takes a gas limit of 0 for "not set".
+            Some("0") if key.ends_with("gas_limit") => {}
             Some(value) => set(&mut settings, key, value),
             None => {}
         }

@@ -1,4 +1,4 @@
-//! Agreeing on the gas limit of validator registrations and proposer preferences, when none is configured.
+//! Agreeing on the gas limit of validator registrations, when none is configured.
 
 pub(crate) mod follow;
 pub(crate) mod poll;

@@ -192,7 +192,10 @@ impl DryRunTask {
         let mut plans = plan::plan_slot(&known, slot);
         let mut proposals = node.duty_cache.proposals_after(slot.saturating_sub(1));
         proposals.retain(|(_, duty)| duty.slot == slot);
-        for (committee, plan) in plan::plan_preferences(&known, &proposals) {
+        let recipients = node.freshness.proposal_recipients();
+        let preferences =
+            plan::plan_preferences(&known, &proposals, |own, epoch| recipients.at_cutoff(own, epoch));
+        for (committee, plan) in preferences.ready {
             plans.entry(committee).or_default().merge(plan);
         }
         SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }

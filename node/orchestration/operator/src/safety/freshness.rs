@@ -29,6 +29,7 @@ use types::{Address, PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
 use crate::safety::handover::HandoverTracker;
+use crate::state::fee_recipients::ProposalRecipients;
 
 /// The registry's age limit must exceed the follow distance (how far the registry stays behind the execution
 /// head) by at least this many slots. With this margin, our copy of the registry is still fresh enough to
@@ -95,6 +96,11 @@ impl RegistryFreshness {
         let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
         HandoverTracker::new(Arc::clone(&self.clock), registry)
+    }
+
+    /// Returns the lookup of whom proposals must pay.
+    pub(crate) fn proposal_recipients(&self) -> ProposalRecipients {
+        ProposalRecipients { clock: Arc::clone(&self.clock), registry: self.registry.clone() }
     }
 
     /// Returns a lookup of the epoch in which a validator that moved here was removed from its former

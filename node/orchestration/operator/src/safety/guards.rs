@@ -15,7 +15,7 @@ use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::rules::ChainRules;
-use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
+use types::{Address, BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 
 use crate::clock::SlotClock;
 use crate::ledger::Ledger;
@@ -109,7 +109,7 @@ impl SafetyState {
         tracing::warn!(
             %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
             our_gas_limit = ours.target_gas_limit,
-            "proposer preferences mismatch with another operator: agree on proposals.gas_limit, or wait until that operator's registry is synced"
+            "proposer preferences mismatch with another operator: agree on proposals.gloas_gas_limit, and check that both nodes are up to date"
         );
     }
 
@@ -126,17 +126,23 @@ impl SafetyState {
         let former = owner.map(|owner| self.recipients.recipients_since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
         FieldDiffSearch {
-            recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
+            recipients: former.into_iter().chain(owner).chain([Address::ZERO]).collect(),
             epoch_seconds: network.slots_per_epoch().saturating_mul(network.seconds_per_slot),
             domain: rules.beacon.domain(domain, network.epoch_of(slot)),
         }
     }
 
     /// Counts and logs a block from our beacon node whose fee recipient is not the owner's.
-    pub(crate) fn report_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
+    pub(crate) fn report_wrong_recipient(
+        &self,
+        validator: PublicKeyBytes,
+        slot: Slot,
+        wanted: Address,
+        paid: Address,
+    ) {
         self.wrong_recipient_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
-            %slot, validator = %own.public_key, wanted = %own.fee_recipient, %paid,
+            %slot, %validator, %wanted, %paid,
             "wrong fee recipient in the beacon node's block: the beacon node did not receive the fee recipients \
              (prepare_beacon_proposer), or overrides them"
         );

@@ -13,14 +13,14 @@ use qbft::RoundRobin;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::rules::ChainRules;
 use types::{
-    AggregatorCommitteeDuty, BeaconDomainType, BeaconFork, BeaconRole, CommitteeDuty, Epoch, PublicKeyBytes,
-    RunnerRole, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
+    Address, AggregatorCommitteeDuty, BeaconDomainType, BeaconFork, BeaconRole, CommitteeDuty, Epoch,
+    PublicKeyBytes, RunnerRole, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::ScheduledDuty;
 use crate::committee::duties::runner::DutyRunner;
-use crate::committee::gas_limit::poll::{GasLimitMessage, GasLimitVotes};
+use crate::committee::gas_limit::poll::{GasLimitVotes, RegistrationDraft};
 use crate::schedule::plan::DutyPlan;
 use crate::state::directory::{Committee, OwnValidator};
 
@@ -33,6 +33,8 @@ pub(crate) struct RunnerFactory<'a> {
     pub slot: Slot,
     /// Returns the highest slot for which a share has signed a block.
     pub highest_block: &'a dyn Fn(PublicKeyBytes) -> Slot,
+    /// Returns whom a builder's bid for a validator's block must pay, if that is known.
+    pub bid_recipient: &'a dyn Fn(&OwnValidator) -> Option<Address>,
 }
 
 /// The duty runners of one committee for one slot.
@@ -91,29 +93,20 @@ impl RunnerFactory<'_> {
             self.add_runner(plan, DutySpec::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
-            let poll = self.gas_limit_votes(&duty.runner);
-            duty.gas_limit_votes = if duty.signers.keys().any(|index| plan.follows_gas_limit.contains(index))
-            {
-                poll
-            } else {
-                poll.and_then(GasLimitVotes::with_fixed_gas_limit)
+            if duty.signers.keys().any(|index| plan.follows_gas_limit.contains(index)) {
+                duty.gas_limit_votes = self.gas_limit_votes(&duty.runner).map(Box::new);
             }
-            .map(Box::new);
         }
         assigned
     }
 
     /// Returns a counter of gas limit votes: it tracks which gas limit each other operator signs in a
-    /// validator registration or proposer preferences duty. Returns `None` for other duties.
+    /// validator registration. Returns `None` for other duties.
     fn gas_limit_votes(&self, runner: &DutyRunner) -> Option<GasLimitVotes> {
-        let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(runner.slot()));
-        let draft = if let DutyRunner::SignOnly(runner) = runner {
-            let preferences = *runner.preferences()?;
-            GasLimitMessage::Preferences(preferences, domain(BeaconDomainType::ProposerPreferences))
-        } else {
-            let registration = *runner.registration()?;
-            GasLimitMessage::Registration(registration, domain(BeaconDomainType::ApplicationBuilder))
-        };
+        let registration = *runner.registration()?;
+        let epoch = self.rules.network.epoch_of(runner.slot());
+        let domain = self.rules.beacon.domain(BeaconDomainType::ApplicationBuilder, epoch);
+        let draft = RegistrationDraft { registration, domain };
         Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }
 
@@ -130,12 +123,8 @@ impl RunnerFactory<'_> {
     fn add_runner(&self, plan: &DutyPlan, runner_plan: DutySpec, assigned: &mut SlotRunners) {
         let entries = runner_plan.validator_duties().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
-        let highest_block = matches!(runner_plan, DutySpec::Proposal(_))
-            .then(|| entries.first().and_then(|duty| plan.own.get(&duty.validator_index)))
-            .flatten()
-            .map(|own| (self.highest_block)(own.share));
-        let setup =
-            self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
+        let highest_block = plan.proposer_of(&runner_plan).map(|own| (self.highest_block)(own.share));
+        let setup = self.runner_setup(plan, &runner_plan, Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, PreviousDuty::default()) {
             Ok(runner) => {
                 assigned.at_once.push(ScheduledDuty::new(DutyRunner::Other(Box::new(runner)), keys, signers));
@@ -221,24 +210,30 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// Returns the configuration of a duty runner for `role`. `slot` is the duty's slot, which for an exit
-    /// may be long past.
+    /// Returns the configuration of the runner for `duty`, a part of `plan`. The duty's slot may be long past
+    /// for an exit.
     pub(crate) fn runner_setup(
         &self,
-        role: RunnerRole,
-        slot: Slot,
+        plan: &DutyPlan,
+        duty: &DutySpec,
         keys: Arc<CommitteeKeys>,
         highest_block: Option<Slot>,
     ) -> RunnerSetup {
+        let slot = duty.slot();
+        let fee_recipient = plan.proposer_of(duty).and_then(self.bid_recipient);
         let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(slot));
         RunnerSetup {
-            common: self.common_setup(role, slot, keys),
+            common: self.common_setup(duty.role(), slot, keys),
             domains: domains_for(self.rules, epoch),
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
             selection: Arc::new(SpecAggregatorSelector),
-            facts: ValueCheckContext { current_epoch: network.epoch_of(self.slot), highest_block },
+            facts: ValueCheckContext {
+                current_epoch: network.epoch_of(self.slot),
+                highest_block,
+                fee_recipient,
+            },
         }
     }
 }

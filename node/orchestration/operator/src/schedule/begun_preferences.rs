@@ -11,12 +11,17 @@ use std::collections::BTreeMap;
 
 use beacon::ProposerDuty;
 use journal::{DutyLog, DutyRecord, DutyRole};
-use types::{NetworkRules, Root, Slot, ValidatorIndex};
+use types::{CommitteeId, NetworkRules, Root, Slot, ValidatorDuty, ValidatorIndex};
 
-/// The proposer preferences duties that have been started, by proposal slot and validator. The value is the
-/// dependent root that the duty used, or `None` if it was started before the node restarted.
+/// The proposer preferences duties that have been started, and those that wait for the registry.
 #[derive(Debug, Default)]
-pub(crate) struct StartedPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
+pub(crate) struct StartedPreferences {
+    /// By proposal slot and validator. The value is the dependent root that the duty used, or `None` if it
+    /// was started before the node restarted.
+    started: BTreeMap<(Slot, ValidatorIndex), Option<Root>>,
+    /// The duties whose fee recipient was not known when they were last planned.
+    waiting: Vec<(CommitteeId, ValidatorDuty)>,
+}
 
 /// Reads from the duty journal the records of proposer preferences duties for proposals after `now`. Called
 /// at startup, to learn which ones were started before the restart.
@@ -40,7 +45,8 @@ impl StartedPreferences {
     /// [`read_preference_records`].
     pub(crate) fn from_records(records: &[DutyRecord]) -> Self {
         let finished = records.iter().filter(|record| !record.signed_preferences.is_empty());
-        Self(finished.map(|record| ((record.slot, record.validator_index), None)).collect())
+        let started = finished.map(|record| ((record.slot, record.validator_index), None)).collect();
+        Self { started, waiting: Vec::new() }
     }
 
     /// Returns the `proposals` for which no proposer preferences duty has been started with the given
@@ -50,9 +56,9 @@ impl StartedPreferences {
         now: Slot,
         mut proposals: Vec<(Root, ProposerDuty)>,
     ) -> Vec<(Root, ProposerDuty)> {
-        self.0.retain(|(proposal, _), _| *proposal > now);
+        self.started.retain(|(proposal, _), _| *proposal > now);
         proposals.retain(|(root, duty)| {
-            let begun = self.0.get_mut(&(duty.slot, duty.validator_index));
+            let begun = self.started.get_mut(&(duty.slot, duty.validator_index));
             begun.is_none_or(|begun| begun.get_or_insert(*root) != root)
         });
         proposals
@@ -60,7 +66,24 @@ impl StartedPreferences {
 
     /// Records that the proposer preferences duty for this proposal was started with this dependent root.
     pub(crate) fn mark_started(&mut self, proposal: Slot, validator: ValidatorIndex, root: Root) {
-        self.0.insert((proposal, validator), Some(root));
+        self.started.insert((proposal, validator), Some(root));
+    }
+
+    /// Replaces the duties that wait for their fee recipient. Returns `true` if none waited before.
+    pub(crate) fn set_waiting(&mut self, waiting: Vec<(CommitteeId, ValidatorDuty)>) -> bool {
+        std::mem::replace(&mut self.waiting, waiting).is_empty()
+    }
+
+    /// Returns `true` if a duty waits for its fee recipient.
+    pub(crate) const fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Returns the duties that have waited in vain for their fee recipient, because their proposal is in the
+    /// slot `now`.
+    pub(crate) fn missed_in(&self, now: Slot) -> impl Iterator<Item = &(CommitteeId, ValidatorDuty)> {
+        let is_started = |duty: &ValidatorDuty| self.started.contains_key(&(duty.slot, duty.validator_index));
+        self.waiting.iter().filter(move |(_, duty)| duty.slot == now && !is_started(duty))
     }
 }
 
@@ -89,7 +112,7 @@ mod tests {
         assert_eq!(due(&mut preferences, 11, vec![proposal(1, 20), proposal(1, 21)]), [21]);
         assert_eq!(due(&mut preferences, 11, vec![proposal(2, 20)]), [20]);
         assert_eq!(due(&mut preferences, 20, Vec::new()), [0; 0]);
-        assert!(preferences.0.is_empty(), "the slot has come");
+        assert!(preferences.started.is_empty(), "the slot has come");
     }
 
     #[test]

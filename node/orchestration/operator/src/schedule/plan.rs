@@ -13,12 +13,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use beacon::{ProposerDuty, Validator};
+use duty::runner::DutySpec;
 use journal::DutyRole;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::rules::ChainRules;
 use types::{
-    BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorDuty, ValidatorIndex,
+    Address, BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot, ValidatorDuty,
+    ValidatorIndex,
 };
 use vault::PendingExit;
 
@@ -63,8 +65,8 @@ pub(crate) struct DutyPlan {
     /// The data that a proposer signs, along with its proposer preferences, to authenticate itself to the
     /// builders that it contacts directly.
     pub auth_data: HashMap<ValidatorIndex, Vec<AuthData>>,
-    /// The validators for which no gas limit is configured. Their registrations and proposer preferences
-    /// adopt the one that the other operators sign.
+    /// The validators for which no gas limit is configured. Their registrations adopt the one that the other
+    /// operators sign.
     pub follows_gas_limit: HashSet<ValidatorIndex>,
     /// The validators of all duties in this plan.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
@@ -83,6 +85,12 @@ impl DutyPlan {
         self.auth_data.extend(other.auth_data);
         self.follows_gas_limit.extend(other.follows_gas_limit);
         self.own.extend(other.own);
+    }
+
+    /// Returns the validator of `duty`, if that is a block proposal.
+    pub(crate) fn proposer_of(&self, duty: &DutySpec) -> Option<&OwnValidator> {
+        let DutySpec::Proposal(duty) = duty else { return None };
+        self.own.get(&duty.validator_index).map(Arc::as_ref)
     }
 
     /// Iterates over all duties of the plan.
@@ -121,17 +129,32 @@ pub(crate) fn plan_slot(inputs: &PlanInputs<'_>, slot: Slot) -> BTreeMap<Committ
     plans.0
 }
 
+/// The proposer preferences that can be signed now, and those that cannot.
+pub(crate) struct PreferencePlans {
+    pub ready: BTreeMap<CommitteeId, DutyPlan>,
+    /// The duties whose fee recipient is not known yet.
+    pub waiting: Vec<(CommitteeId, ValidatorDuty)>,
+}
+
 /// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. All
-/// operators must sign the same gas limit, so it is chosen by the proposal's epoch and not by the time of
-/// signing.
+/// operators must sign the same gas limit and fee recipient, so both are chosen by the proposal's epoch and
+/// not by the time of signing. `recipient` returns a validator's fee recipient for an epoch, if it is known.
 pub(crate) fn plan_preferences(
     inputs: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
-) -> BTreeMap<CommitteeId, DutyPlan> {
+    recipient: impl Fn(&OwnValidator, Epoch) -> Option<Address>,
+) -> PreferencePlans {
+    let mut waiting = Vec::new();
     let mut plans = PlansByCommittee::default();
     for (dependent_root, duty) in proposals {
         let epoch = inputs.epoch_of(duty.slot);
         let Some(own) = inputs.own_attesting_validator(&duty.public_key, epoch) else {
+            continue;
+        };
+        let role = BeaconRole::ProposerPreferences;
+        let entry = ValidatorDuty::without_committee(role, own.public_key, duty.validator_index, duty.slot);
+        let Some(fee_recipient) = recipient(own, epoch) else {
+            waiting.push((own.committee, entry));
             continue;
         };
         let settings = inputs.proposals.for_owner(own.owner);
@@ -139,16 +162,23 @@ pub(crate) fn plan_preferences(
             dependent_root: *dependent_root,
             proposal_slot: duty.slot,
             validator_index: duty.validator_index,
-            fee_recipient: own.fee_recipient,
-            target_gas_limit: settings.gas_limit_at(&inputs.rules.network, epoch),
+            fee_recipient,
+            target_gas_limit: settings.preferences_gas_limit(inputs.rules, epoch),
         };
-        let role = BeaconRole::ProposerPreferences;
-        let entry = ValidatorDuty::without_committee(role, own.public_key, duty.validator_index, duty.slot);
         let plan = plans.committee_plan_mut(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
         plan.auth_data.insert(duty.validator_index, settings.builder_auth_data());
-        plan.follows_gas_limit.extend(settings.gas_limit.is_none().then_some(duty.validator_index));
     }
+    PreferencePlans { ready: plans.0, waiting }
+}
+
+/// Plans only the payload attestations of `slot`, by committee.
+pub(crate) fn plan_payload_attestations(
+    inputs: &PlanInputs<'_>,
+    slot: Slot,
+) -> BTreeMap<CommitteeId, DutyPlan> {
+    let mut plans = PlansByCommittee::default();
+    inputs.add_payload_attestations(slot, &mut plans);
     plans.0
 }
 
@@ -396,7 +426,7 @@ impl PlanInputs<'_> {
         let epoch_start = network.first_slot(self.epoch_of(slot));
         let registration = ValidatorRegistration {
             fee_recipient: own.fee_recipient,
-            gas_limit: settings.gas_limit_at(network, self.epoch_of(now)),
+            gas_limit: settings.registration_gas_limit(network, self.epoch_of(now)),
             timestamp: self.rules.slot_start_millis(epoch_start) / 1_000,
             pubkey: own.public_key,
         };

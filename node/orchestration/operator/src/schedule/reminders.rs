@@ -83,9 +83,10 @@ impl ProposerPrepResender {
     fn spawn_resend(&self, now: Slot, all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
+        let lookup = context.freshness.proposal_recipients();
         let recipient = |duty: beacon::ProposerDuty| {
             let own = directory.operated_validator(&duty.public_key)?;
-            Some((duty.validator_index, own.fee_recipient))
+            Some((duty.validator_index, lookup.to_build_for(own, epoch)))
         };
         let recipients: Vec<_> =
             self.duty_cache.proposer_duties(epoch, slot).into_iter().filter_map(recipient).collect();

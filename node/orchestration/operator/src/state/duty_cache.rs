@@ -245,6 +245,12 @@ impl DutyCache {
         cached.payloads.fresh_entry(epoch).is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
+    /// Returns `true` if payload attestation (PTC) duties of `epoch` are cached, and no reorg has made them
+    /// stale.
+    pub(crate) fn knows_ptc_duties(&self, epoch: Epoch) -> bool {
+        self.read().payloads.fresh_entry(epoch).is_some()
+    }
+
     /// Stores the payload attestation (PTC) duties of `epoch`.
     pub(crate) fn put_ptc_duties(&self, epoch: Epoch, indices: IndexSet, duties: PtcDuties) {
         self.write().payloads.put(epoch, duties.dependent_root, indices, duties.duties);

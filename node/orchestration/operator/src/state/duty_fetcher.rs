@@ -18,6 +18,7 @@ use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 use crate::clock::SlotClock;
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::duty_cache::{CachePolicy, DutyCache, IndexSet};
+use crate::state::fee_recipients::ProposalRecipients;
 use crate::state::registry_view::GossipRegistryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
@@ -29,6 +30,7 @@ pub(crate) struct DutyFetcher {
     pub directory: Arc<ArcSwap<RegistrySnapshot>>,
     pub statuses: ValidatorStatuses,
     pub duty_cache: Arc<DutyCache>,
+    pub recipients: ProposalRecipients,
     /// The snapshot of the registry that gossip validation reads. Updated when the registry or a validator's
     /// status changes.
     pub registry_view: Arc<ArcSwap<GossipRegistryView>>,
@@ -218,7 +220,7 @@ impl DutyFetcher {
     async fn prepare_proposers(&self, epoch: Epoch, sent: &mut SentToBeacon) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.snapshot());
-        let now = (epoch, uninformed, fee_recipients(&directory, &known, epoch));
+        let now = (epoch, uninformed, fee_recipients(&directory, &known, &self.recipients, epoch));
         // If the node serves several owners, do not resend the fee recipients just because validators were
         // removed. Otherwise one owner could remove a validator in every block, and so force a resend of all
         // owners' fee recipients each time.
@@ -437,19 +439,20 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
     }
 }
 
-/// Returns the fee recipient of each of our active validators, ordered by validator index.
+/// Returns the fee recipient of each of our active validators in `epoch`, ordered by validator index.
 fn fee_recipients(
     directory: &RegistrySnapshot,
     known: &Statuses,
+    recipients: &ProposalRecipients,
     epoch: Epoch,
 ) -> Vec<(ValidatorIndex, Address)> {
     let recipient = |own: &Arc<OwnValidator>| {
         let validator = known.get(&own.public_key).filter(|validator| validator.attests_in(epoch))?;
-        Some((validator.index, own.fee_recipient))
+        Some((validator.index, recipients.to_build_for(own, epoch)))
     };
-    let mut recipients: Vec<_> = directory.operated_validators().filter_map(recipient).collect();
-    recipients.sort_unstable();
-    recipients
+    let mut all: Vec<_> = directory.operated_validators().filter_map(recipient).collect();
+    all.sort_unstable();
+    all
 }
 
 /// Returns the epochs for which to request sync committee duties: `epoch`, and one in the next period when

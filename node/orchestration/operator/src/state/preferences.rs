@@ -1,5 +1,5 @@
-//! Keeps signed proposer preferences until their proposal's slot. From Gloas on they are a beacon node's only
-//! source of the fee recipient, and it loses them on restart. The committee signs them only once, so they are
+//! Keeps signed proposer preferences until their proposal's slot. From Gloas on they are some beacon nodes'
+//! only source of the fee recipient, and a restart loses them. The committee signs them only once, so they are
 //! kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a restart of
 //! this node, and a standby group passes them to its other nodes.
 //!

@@ -16,8 +16,10 @@ pub struct OwnerRules {
     pub builder: Option<bool>,
     /// The weight of a builder's payment against a local block's, in percent.
     pub builder_boost_factor: Option<u64>,
-    /// The gas limit of registrations and proposer preferences.
+    /// The gas limit of registrations.
     pub gas_limit: Option<u64>,
+    /// The gas limit of proposer preferences, from Gloas on.
+    pub gloas_gas_limit: Option<u64>,
     /// The minimum bid, from Gloas on.
     pub min_bid_gwei: Option<u64>,
     /// The builders that are asked directly, from Gloas on, without login and path.
@@ -34,6 +36,7 @@ impl fmt::Display for OwnerRules {
             .iter()
             .try_for_each(|factor| write!(f, " builder_boost_factor={factor}"))?;
         self.gas_limit.iter().try_for_each(|limit| write!(f, " gas_limit={limit}"))?;
+        self.gloas_gas_limit.iter().try_for_each(|limit| write!(f, " gloas_gas_limit={limit}"))?;
         self.min_bid_gwei.iter().try_for_each(|gwei| write!(f, " min_bid_gwei={gwei}"))?;
         self.builders.iter().try_for_each(|names| write!(f, " builders=[{}]", names.join(", ")))?;
         self.validators.iter().try_for_each(|count| write!(f, " ({})", plural(*count, "validator")))

@@ -79,39 +79,29 @@ fn agreed(validators: Range<u64>, gas_limit: u64) -> impl Fn(&Heard) -> bool {
 
 pub fn gas_limits() -> Result<()> {
     let all = 0..VALIDATORS;
-    for gloas in [Activation::Never, Activation::Before] {
-        let cases = [
-            ("nobody has one", 4, vec![], all.clone(), DEFAULT_GAS_LIMIT),
-            ("two follow two", 4, vec![set(&[3, 4], 60_000_000)], all.clone(), 60_000_000),
-            ("an unusual one", 4, vec![set(&[3, 4], UNUSUAL)], all.clone(), UNUSUAL),
-            ("one cannot choose", 4, vec![set(&[4], UNUSUAL)], all.clone(), DEFAULT_GAS_LIMIT),
-            ("two of seven cannot", 7, vec![set(&[6, 7], UNUSUAL)], all.clone(), DEFAULT_GAS_LIMIT),
-            ("four follow three", 7, vec![set(&[5, 6, 7], UNUSUAL)], all.clone(), UNUSUAL),
-        ];
-        for (name, size, settings, validators, gas_limit) in cases {
-            judge(name, &scenario(gloas, size, settings, Vec::new()), agreed(validators, gas_limit))?;
-        }
+    let registering = |size, settings| scenario(Activation::Never, size, settings, Vec::new());
+    let cases = [
+        ("nobody has one", 4, vec![], DEFAULT_GAS_LIMIT),
+        ("two follow two", 4, vec![set(&[3, 4], 60_000_000)], 60_000_000),
+        ("an unusual one", 4, vec![set(&[3, 4], UNUSUAL)], UNUSUAL),
+        ("one cannot choose", 4, vec![set(&[4], UNUSUAL)], DEFAULT_GAS_LIMIT),
+        ("two of seven cannot", 7, vec![set(&[6, 7], UNUSUAL)], DEFAULT_GAS_LIMIT),
+        ("four follow three", 7, vec![set(&[5, 6, 7], UNUSUAL)], UNUSUAL),
+    ];
+    for (name, size, settings, gas_limit) in cases {
+        judge(name, &registering(size, settings), agreed(all.clone(), gas_limit))?;
     }
-    let split =
-        |gloas| scenario(gloas, 4, vec![set(&[1, 2], DEFAULT_GAS_LIMIT), set(&[3, 4], UNUSUAL)], Vec::new());
-    judge("a setting follows nobody in a registration", &split(Activation::Never), agreed(0..0, 0))?;
-    // Without preferences a block would pay the beacon node's default address.
-    let both = |heard: &Heard| {
-        heard.gas_limits
-            == (0..VALIDATORS).map(|one| (one, BTreeSet::from([DEFAULT_GAS_LIMIT, UNUSUAL]))).collect()
-    };
-    judge("and f + 1 others in preferences", &split(Activation::Before), both)?;
-    let with = |gloas, incidents| scenario(gloas, 4, vec![set(&[3, 4], UNUSUAL)], incidents);
+    let split = vec![set(&[1, 2], DEFAULT_GAS_LIMIT), set(&[3, 4], UNUSUAL)];
+    judge("a setting follows nobody", &registering(4, split.clone()), agreed(0..0, 0))?;
+    let in_gloas = scenario(Activation::Before, 4, split, Vec::new());
+    judge("and does not reach preferences", &in_gloas, agreed(all.clone(), DEFAULT_GAS_LIMIT))?;
+
+    let with = |incidents| scenario(Activation::Never, 4, vec![set(&[3, 4], UNUSUAL)], incidents);
     let restart = incident(Fault::Crash { events: 0 }, &[1, 2], 52_000..53_000);
-    judge(
-        "a restart between two registrations",
-        &with(Activation::Never, vec![restart]),
-        agreed(all, UNUSUAL),
-    )?;
+    judge("a restart between two registrations", &with(vec![restart]), agreed(all, UNUSUAL))?;
     let late = |ms| incident(Fault::Stall, &[3, 4], ms);
-    let twice = with(Activation::Never, vec![late(47_000..56_000), late(59_000..69_000)]);
-    judge("late operators cost one registration", &twice, agreed(1..VALIDATORS, UNUSUAL))?;
-    judge("and no preferences", &with(Activation::Before, vec![late(1_000..33_000)]), both)
+    let twice = with(vec![late(47_000..56_000), late(59_000..69_000)]);
+    judge("late operators cost one registration", &twice, agreed(1..VALIDATORS, UNUSUAL))
 }
 
 /// A builder is asked by those who have it, if they are a quorum. The blocks are made either way, which the history itself requires.

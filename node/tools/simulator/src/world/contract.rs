@@ -336,7 +336,11 @@ impl Follower {
             let handover = Move { removed_block: number(removed), removed_time, registered_time };
             Some((Key::of_validator(validator).bytes(), handover))
         };
+        let change = self.scenario.new_recipient.filter(|changed| *changed <= self.cursor(slot));
+        let change = change.map(|changed| (Address::ZERO, self.time(changed.cast_signed()), NEW_RECIPIENT));
+        let first = [Address::ZERO, neighbour::OWNER].map(|owner| (owner, 0, FIRST_RECIPIENT));
         self.status.send_modify(|status| {
+            status.recipients = Arc::new(first.into_iter().chain(change).collect());
             status.block = Some(BlockRef { number: number(cursor), hash: Root::ZERO });
             status.block_time = Some(self.time(cursor));
             status.tip_block = tip.is_some().then(|| number(head));

@@ -164,7 +164,7 @@ pub(super) async fn examine(config: &NodeConfig, scope: Scope, out: Output) -> a
         checks.extend(signer::check(config, &rules, status.as_ref()).await);
     }
     if let Some(key) = key.filter(|_| is_everything) {
-        checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
+        checks.push(gas_limit::check(config, &urls, &rules).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(match (running_as, outlook.registration) {
             (Some(id), _) => Grade::Ok.of("registration", format!("operator {id}"), ""),

@@ -25,7 +25,7 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
         execution::check(&urls, rules, 0, if_pruned, Scope::Everything),
         join_all(history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, rules)))),
         beacon_node::check(&quiet, rules, Scope::Everything),
-        gas_limit::check(config.proposals.gas_limit, &urls, rules),
+        gas_limit::check(config, &urls, rules),
     );
     let has_client = clients.iter().any(|one| one.iter().all(|finding| finding.grade != Grade::Failed));
     let has_beacon_node =

@@ -12,7 +12,7 @@ type Convert = fn(&str) -> Option<Value>;
 
 const GLOAS_DELAY: &str = "proposals.gloas_delay_ms";
 
-pub(super) const SETTINGS: [(Name, &str, Convert); 19] = [
+pub(super) const SETTINGS: [(Name, &str, Convert); 20] = [
     (BEACON, "beacon.urls", addresses),
     (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", addresses),
     (("global.LogLevel", "LOG_LEVEL"), "log.level", log_level),
@@ -32,6 +32,11 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 19] = [
     (("ProposerDelay", "PROPOSER_DELAY"), "proposals.delay_ms", millis),
     (("ProposerDelayEPBS", "PROPOSER_DELAY_EPBS"), GLOAS_DELAY, millis),
     (("ssv.ValidatorOptions.ExperimentalGasLimit", "EXPERIMENTAL_GAS_LIMIT"), "proposals.gas_limit", number),
+    (
+        ("ssv.ValidatorOptions.ExperimentalGasLimitEPBS", "EXPERIMENTAL_GAS_LIMIT_EPBS"),
+        "proposals.gloas_gas_limit",
+        number,
+    ),
     (("EnableDoppelgangerProtection", "ENABLE_DOPPELGANGER_PROTECTION"), "safety.doppelganger", boolean),
     (("MetricsAPIPort", "METRICS_API_PORT"), "metrics.port", number),
     (("SSVAPIPort", "SSV_API_PORT"), "api.port", number),

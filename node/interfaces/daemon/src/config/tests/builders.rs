@@ -107,6 +107,7 @@ fn a_faulty_entry_of_an_owner_is_named() {
         (format!("owner = '{POOL}', relays = []"), "unknown key relays"),
         (format!("owner = '{POOL}', builder = 'maybe'"), "true or false"),
         (format!("owner = '{POOL}', gas_limit = 0"), "above 0"),
+        (format!("owner = '{POOL}', gloas_gas_limit = 0"), "above 0"),
         (
             format!("owner = '{POOL}', builder = false, builders = ['https://a.example']"),
             "needs builder = true",

@@ -258,6 +258,7 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
         ("CAPSTAN__BEACON__URLS", "b:443/secret", "begin it with https://"),
         ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
+        ("CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT", "200", "in gas"),
         ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
         ("CAPSTAN__P2P__EXTERNAL_ADDRESS", "auto", "leave it unset"),

@@ -51,6 +51,8 @@ pub(crate) struct BlockSummary {
     pub parent: Root,
     /// The fee recipient, or `None` if the block does not reveal it.
     pub payee: Option<Address>,
+    /// Whether the block has a builder's bid, from Gloas on.
+    pub has_bid: bool,
 }
 
 impl BlockSummary {
@@ -61,7 +63,8 @@ impl BlockSummary {
         // the proposer in a transaction. So a blinded block's fee recipient proves nothing, unless it is the
         // zero address, which no builder uses.
         let names_payee = |named: &Address| !block.is_blinded() || *named == Address::ZERO;
-        Self { parent: facts.parent, payee: facts.fee_recipient.filter(names_payee) }
+        let has_bid = facts.is_builders == Some(true);
+        Self { parent: facts.parent, payee: facts.fee_recipient.filter(names_payee), has_bid }
     }
 
     /// Reads the parent and fee recipient of a block that our beacon node returned. Returns `None` if
@@ -82,24 +85,41 @@ impl BlockSummary {
 }
 
 impl Context {
-    /// Returns the fee recipients that we accept in this validator's block, the owner's current one first.
-    /// The owner's recent and upcoming recipients are accepted too, because other operators may learn of a
-    /// change earlier or later than this node.
+    /// Returns whom a builder's bid for this validator's block must pay, or `None` before Gloas and if the
+    /// registry cannot tell. The value check refuses every other bid.
+    pub(crate) fn bid_recipient(&self, own: &OwnValidator, slot: Slot) -> Option<Address> {
+        self.freshness.proposal_recipients().at_cutoff(own, self.clock.epoch_of(slot))
+    }
+
+    /// Returns the fee recipient for which our beacon nodes should build this validator's block.
+    pub(crate) fn wanted_fee_recipient(&self, own: &OwnValidator, slot: Slot) -> Address {
+        self.freshness.proposal_recipients().to_build_for(own, self.clock.epoch_of(slot))
+    }
+
+    /// Returns the fee recipients that we accept in this validator's block, the wanted one first. The owner's
+    /// current, recent and upcoming recipients are accepted too, because other operators may learn of a
+    /// change earlier or later than this node, and other clients tell their beacon nodes the current one.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
         let former = self.guards.recipients.recipients_since(own.owner, slot.saturating_sub(window));
         let coming =
             self.freshness.pending_fee_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
         let mut others: BTreeSet<_> = coming.map(|(_, recipient)| recipient).chain(former).collect();
-        others.remove(&own.fee_recipient);
-        std::iter::once(own.fee_recipient).chain(others).collect()
+        let wanted = self.wanted_fee_recipient(own, slot);
+        others.insert(own.fee_recipient);
+        others.remove(&wanted);
+        std::iter::once(wanted).chain(others).collect()
     }
 
     /// Returns the fee recipients that we enforce in another operator's block, which must pay one of them. If
-    /// this node is behind on SSV contract events, it may have missed a change of recipient. It then returns
-    /// an empty list, which allows any recipient.
+    /// this node is behind on SSV contract events, it may have missed a change of recipient, and from Gloas
+    /// on it may lack the one at the cutoff. It then returns an empty list, which allows any recipient.
     pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
-        if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
+        let is_gloas = self.clock.rules().forks_at(slot).beacon.is_gloas();
+        if !self.freshness.has_caught_up(slot) || (is_gloas && self.bid_recipient(own, slot).is_none()) {
+            return Vec::new();
+        }
+        self.accepted_fee_recipients(own, slot)
     }
 
     /// Checks `parent`, the parent of a block proposed in `slot`, against the heads that our beacon nodes

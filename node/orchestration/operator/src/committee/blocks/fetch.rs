@@ -11,12 +11,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use beacon::{BlockRequest, ProducedBlock};
+use beacon::{BlockRequest, BuilderConfig, ProducedBlock};
 use duty::runner::FetchedData;
 use duty::{Input, Warning};
 use tokio::time::Instant;
 use tokio::time::timeout;
-use types::{SignatureBytes, Slot};
+use types::{Address, SignatureBytes, Slot};
 
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
@@ -24,6 +24,7 @@ use crate::committee::blocks::check::BlockSummary;
 use crate::committee::blocks::record::record_offered_blocks;
 use crate::committee::blocks::request_times::BlockRequestTimes;
 use crate::committee::blocks::round_times::RoundDeadlines;
+use crate::committee::blocks::settings::LOCAL;
 use crate::committee::{CommitteeEvent, Context, DutyRun, EffectExecutor};
 use crate::ledger::scope::DutyScope;
 use crate::state::directory::OwnValidator;
@@ -64,6 +65,14 @@ impl EffectExecutor {
     }
 }
 
+/// Who may build a requested block.
+#[derive(Clone, Copy)]
+enum BlockOrigin {
+    /// A builder or the beacon node, as the settings say.
+    Any,
+    Local,
+}
+
 /// The parameters for requesting one proposal's block from our beacon nodes.
 pub(crate) struct BlockFetcher<'a> {
     pub context: &'a Context,
@@ -92,9 +101,7 @@ impl BlockFetcher<'_> {
         let paid = BlockSummary::from_fetched(&first)
             .and_then(|block| block.wrong_fee_recipient(&context.accepted_fee_recipients(own, slot)));
         let Some(paid) = paid else { return Some(first) };
-        context.guards.report_wrong_recipient(own, slot, paid);
-        context.record_warning(scope, Warning::OtherFeeRecipient);
-        context.beacon.tell_again();
+        self.report_wrong_recipient(own, paid);
 
         let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
@@ -113,7 +120,7 @@ impl BlockFetcher<'_> {
         let second = async {
             let mut preferences = context.preferences.upcoming_preferences(slot);
             preferences.retain(|one| one.message.proposal_slot == slot);
-            let recipients = [(validator, own.fee_recipient)];
+            let recipients = [(validator, context.wanted_fee_recipient(own, slot))];
             // Resend the fee recipient to the beacon nodes with a timeout, so that an unresponsive fallback
             // beacon node cannot delay the second block request.
             let limit = Duration::from_millis(times.network_delay_ms(2));
@@ -123,9 +130,45 @@ impl BlockFetcher<'_> {
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
     }
 
+    /// Counts and logs that our beacon node's block pays `paid`, and has the fee recipients sent again.
+    fn report_wrong_recipient(&self, own: &OwnValidator, paid: Address) {
+        let Self { context, scope, slot, .. } = *self;
+        context.guards.report_wrong_recipient(
+            own.public_key,
+            slot,
+            context.wanted_fee_recipient(own, slot),
+            paid,
+        );
+        context.record_warning(scope, Warning::OtherFeeRecipient);
+        context.beacon.tell_again();
+    }
+
     /// Requests a block from our beacon nodes and returns the best. Returns `None` if none arrived in time,
     /// or if the committee decided first.
+    ///
+    /// From Gloas on, the value check refuses a bid unless it is known to pay the right fee recipient. A
+    /// local block takes the place of such a bid, so that the slot is not lost.
     pub(crate) async fn fetch_best_block(&self, own: Option<&OwnValidator>) -> Option<FetchedData> {
+        let Self { context, slot, .. } = *self;
+        let is_gloas = context.clock.rules().forks_at(slot).beacon.is_gloas();
+        let Some(own) = own.filter(|_| is_gloas) else {
+            return self.request_block(own, BlockOrigin::Any).await;
+        };
+        let bid_of = |block: &FetchedData| BlockSummary::from_fetched(block).filter(|block| block.has_bid);
+        if let Some(owed_to) = context.bid_recipient(own, slot) {
+            let best = self.request_block(Some(own), BlockOrigin::Any).await?;
+            let Some(paid) = bid_of(&best).and_then(|bid| bid.wrong_fee_recipient(&[owed_to])) else {
+                return Some(best);
+            };
+            self.report_wrong_recipient(own, paid);
+        } else {
+            tracing::warn!(%slot, "asking for a local block: the registry does not know whom a bid must pay");
+        }
+        self.request_block(Some(own), BlockOrigin::Local).await.filter(|block| bid_of(block).is_none())
+    }
+
+    /// Requests a block of this origin from our beacon nodes, until one arrives or it is too late.
+    async fn request_block(&self, own: Option<&OwnValidator>, origin: BlockOrigin) -> Option<FetchedData> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, general) = (&context.clock, &context.proposals);
         let settings = &*own.map_or(Cow::Borrowed(general), |own| general.for_owner(own.owner));
@@ -138,11 +181,15 @@ impl BlockFetcher<'_> {
         let should_retry = || is_undecided() && !context.guards.heads.has_block_at(slot);
         while is_undecided() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
             let elapsed = unix_millis().saturating_sub(start);
+            let (boost, builders) = match origin {
+                BlockOrigin::Any => (settings.boost_factor(), context.builder_config_for(scope, settings)),
+                BlockOrigin::Local => (LOCAL, BuilderConfig::default()),
+            };
             let request = BlockRequest {
                 graffiti: settings.graffiti,
-                boost: settings.boost_factor(),
-                builders: context.builder_config_for(scope, settings),
-                fee_recipient: own.map(|own| own.fee_recipient),
+                boost,
+                builders,
+                fee_recipient: own.map(|own| context.wanted_fee_recipient(own, slot)),
                 wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
                 last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
                 oldest_parent: context.guards.heads.oldest_parent(slot),

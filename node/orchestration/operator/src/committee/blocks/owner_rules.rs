@@ -14,6 +14,8 @@ use crate::committee::blocks::settings::{DirectBuilder, ProposalConfig};
 pub struct OwnerRules {
     /// Overrides [`ProposalConfig::gas_limit`].
     pub gas_limit: Option<u64>,
+    /// Overrides [`ProposalConfig::gloas_gas_limit`].
+    pub gloas_gas_limit: Option<u64>,
     /// Overrides [`ProposalConfig::builder`].
     pub builder: Option<bool>,
     /// Overrides [`ProposalConfig::builder_boost_factor`].
@@ -56,6 +58,7 @@ impl ProposalConfig {
         let builders = rules.builders.as_ref().unwrap_or(&self.builders);
         Cow::Owned(Self {
             gas_limit: rules.gas_limit.or(self.gas_limit),
+            gloas_gas_limit: rules.gloas_gas_limit.or(self.gloas_gas_limit),
             builder,
             builder_boost_factor: rules.builder_boost_factor.unwrap_or(self.builder_boost_factor),
             min_bid: rules.min_bid.unwrap_or(self.min_bid),

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use types::rules::NetworkRules;
+use types::rules::{ChainRules, NetworkRules};
 use types::{ByteList, Epoch, PublicKeyBytes};
 
 use crate::committee::blocks::owner_rules::RulesByOwner;
@@ -14,8 +14,8 @@ pub(crate) const LOCAL: u64 = 0;
 /// operator/duties/validator_registration.go`).
 pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
 
-/// The gas limit that other SSV clients use in registrations and proposer preferences when none is
-/// configured.
+/// The gas limit that SSV clients use in registrations when none is configured, and in proposer preferences
+/// when none is scheduled either.
 pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 
 /// This operator's settings for block production: graffiti, gas limit, builders and timing.
@@ -23,9 +23,10 @@ pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 pub struct ProposalConfig {
     /// The graffiti of blocks that this operator requests, padded with zeroes.
     pub graffiti: [u8; 32],
-    /// The gas limit in registrations and proposer preferences, or `None` to adopt the one that the other
-    /// operators sign.
+    /// The gas limit in registrations, or `None` to adopt the one that the other operators sign.
     pub gas_limit: Option<u64>,
+    /// The gas limit in proposer preferences, or `None` for the scheduled one.
+    pub gloas_gas_limit: Option<u64>,
     /// Whether validators are registered with builders, and builders' blocks are requested.
     pub builder: bool,
     /// The percentage by which a builder's bid is weighted against a local block. 0 prefers the local block,
@@ -85,6 +86,7 @@ impl Default for ProposalConfig {
         Self {
             graffiti,
             gas_limit: None,
+            gloas_gas_limit: None,
             builder: true,
             builder_boost_factor: 100,
             delay_millis: 0,
@@ -114,10 +116,16 @@ impl ProposalConfig {
         all
     }
 
-    /// Returns the configured gas limit, or else the network's default for this epoch. A duty may instead
-    /// adopt the gas limit that the other operators sign.
-    pub(crate) fn gas_limit_at(&self, rules: &NetworkRules, epoch: Epoch) -> u64 {
+    /// Returns the gas limit of registrations: the configured one, or else the network's default for this
+    /// epoch. A duty may instead adopt the gas limit that the other operators sign.
+    pub(crate) fn registration_gas_limit(&self, rules: &NetworkRules, epoch: Epoch) -> u64 {
         self.gas_limit.unwrap_or_else(|| network_gas_limit(&rules.name, epoch))
+    }
+
+    /// Returns the gas limit of the preferences for a proposal in `epoch` (SIP-94, section 5). The setting
+    /// for registrations plays no part: it was chosen for a chain with far smaller blocks.
+    pub(crate) fn preferences_gas_limit(&self, rules: &ChainRules, epoch: Epoch) -> u64 {
+        self.gloas_gas_limit.or_else(|| rules.scheduled_gas_limit(epoch)).unwrap_or(DEFAULT_GAS_LIMIT)
     }
 }
 
@@ -141,9 +149,9 @@ mod tests {
         let rules = NetworkRules::builtin("mainnet").unwrap();
         let own = ProposalConfig { gas_limit: Some(1), ..ProposalConfig::default() };
         let network = ProposalConfig::default();
-        assert_eq!(network.gas_limit_at(&rules, Epoch(385_149)), 30_000_000);
-        assert_eq!(network.gas_limit_at(&rules, Epoch(385_150)), 36_000_000);
-        assert_eq!(own.gas_limit_at(&rules, Epoch(385_150)), 1);
+        assert_eq!(network.registration_gas_limit(&rules, Epoch(385_149)), 30_000_000);
+        assert_eq!(network.registration_gas_limit(&rules, Epoch(385_150)), 36_000_000);
+        assert_eq!(own.registration_gas_limit(&rules, Epoch(385_150)), 1);
     }
 
     #[test]

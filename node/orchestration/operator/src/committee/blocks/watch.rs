@@ -284,7 +284,11 @@ impl ProposalMonitor {
         let data = ProposerConsensusData::from_ssz_bytes(value).ok()?;
         let block = data.block(context.clock.rules().network.preset).ok()?;
         let claims = BlockSummary::from_block(&block, None);
-        let owed_to = context.enforceable_fee_recipients(&self.validator, slot);
+        let owed_to = if claims.has_bid {
+            Vec::from_iter(context.bid_recipient(&self.validator, slot))
+        } else {
+            context.enforceable_fee_recipients(&self.validator, slot)
+        };
         let payee = claims.wrong_fee_recipient(&owed_to).map(|_| BlockObjection::Payee);
         let objection = match context.check_block_parent(claims.parent, slot) {
             Some(BlockObjection::OldParent) => Some(BlockObjection::OldParent),

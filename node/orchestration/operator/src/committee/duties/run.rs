@@ -43,8 +43,8 @@ pub(crate) struct ScheduledDuty {
     /// Whether the slashing protection database already records that this node joins the duty's QBFT
     /// instance. That record can be written in advance, when the duty is scheduled.
     pub is_start_recorded: bool,
-    /// Tracks which gas limit the other operators have signed in their validator registration or proposer
-    /// preferences. `None` unless this node may sign their gas limit instead of its own.
+    /// Tracks which gas limit the other operators have signed in their validator registration. `None`
+    /// unless this node may sign their gas limit instead of its own.
     pub gas_limit_votes: Option<Box<GasLimitVotes>>,
     /// The duty's scheduling priority, which is the highest priority among its validators.
     pub rank: PriorityTier,
@@ -88,9 +88,6 @@ impl ScheduledDuty {
         let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
         if let DutyRunner::SignOnly(newer) = &newer.runner {
             runner.update_preferences(newer);
-        }
-        if let (Some(poll), Some(newer)) = (&mut self.gas_limit_votes, &newer.gas_limit_votes) {
-            poll.restart_after_reorg(newer);
         }
     }
 }

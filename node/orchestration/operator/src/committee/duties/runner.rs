@@ -84,12 +84,10 @@ impl DutyRunner {
         if let Self::SignOnly(runner) = self { runner.preferences() } else { None }
     }
 
-    /// Replaces the gas limit in the duty's validator registration or proposer preferences.
+    /// Replaces the gas limit in the duty's validator registration, if it has one.
     pub(crate) fn set_gas_limit(&mut self, gas_limit: u64) {
-        match self {
-            Self::Committee(_) => {}
-            Self::SignOnly(runner) => runner.set_gas_limit(gas_limit),
-            Self::Other(runner) => runner.set_gas_limit(gas_limit),
+        if let Self::Other(runner) = self {
+            runner.set_gas_limit(gas_limit);
         }
     }
 

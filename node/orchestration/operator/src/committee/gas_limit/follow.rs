@@ -1,4 +1,4 @@
-//! Makes validator registrations and proposer preferences use the gas limit that the other operators sign.
+//! Makes validator registrations use the gas limit that the other operators sign.
 //!
 //! A node without a configured gas limit delays these duties briefly while a [`GasLimitVotes`] counts the
 //! other operators' signing roots. It cannot sign its default first and correct that later, because peers
@@ -8,9 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use duty::Input;
-use types::RunnerRole;
 
-use crate::clock::unix_millis;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::gas_limit::poll::{GasLimitVotes, GasVoteAction};
 use crate::committee::gas_limit::search::GasLimitSearch;
@@ -26,7 +24,7 @@ pub(crate) enum GasLimitEvent {
 }
 
 /// State kept between duties for adopting the other operators' gas limit. It only affects how long a
-/// registration or proposer preferences duty waits for their signatures, not what it signs.
+/// registration waits for their signatures, not what it signs.
 #[derive(Default)]
 pub(crate) struct GasLimitFollower {
     search: GasLimitSearch,
@@ -40,8 +38,8 @@ impl CommitteeTask {
         self.runs.get_mut(&id)?.duty.gas_limit_votes.as_deref_mut()
     }
 
-    /// Starts a duty that may adopt the other operators' gas limit. With a configured gas limit it starts at
-    /// once. Otherwise it waits until f + 1 other operators agree on one, or until a timeout.
+    /// Starts a registration that may adopt the other operators' gas limit. It waits until f + 1 other
+    /// operators agree on one, or until a timeout.
     pub(crate) async fn begin_with_gas_limit_votes(&mut self, id: DutyId) {
         if self.gas_limit_votes(id).is_some_and(GasLimitVotes::mark_duty_started) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
@@ -57,25 +55,18 @@ impl CommitteeTask {
     ///
     /// The usual wait is half a slot, because other clients sign at the start of the slot. A registration
     /// waits up to half an epoch if the other operators signed a non-default gas limit last time. A change of
-    /// fee recipient triggers a registration, and they may see that change later than we do. Proposer
-    /// preferences wait at most until the building of the proposal's payload begins.
+    /// fee recipient triggers a registration, and they may see that change later than we do.
     pub(crate) fn max_gas_limit_wait(&self, id: DutyId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
-        let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
         let last = id.slot.saturating_add(network.slots_per_epoch() / 2);
-        let slots = if is_long { last.get().saturating_sub(now.get()) } else { 0 };
+        let slots = if self.gas.last.is_some() { last.get().saturating_sub(now.get()) } else { 0 };
         let millis = network.slot_millis().saturating_mul(slots).saturating_add(network.slot_millis() / 2);
-        if id.role() == RunnerRole::ValidatorRegistration {
-            return Duration::from_millis(millis);
-        }
-        let payload_begins =
-            self.context.clock.slot_start_ms(id.slot).saturating_sub(network.slot_millis() / 3);
-        Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
+        Duration::from_millis(millis)
     }
 
-    /// Acts on the gas limit votes once f + 1 other operators have signed the same registration or
-    /// preferences root. If their signing root equals ours, this node signs with its default gas limit.
-    /// Otherwise it starts a search for the gas limit that produces their root.
+    /// Acts on the gas limit votes once f + 1 other operators have signed the same registration. If their
+    /// signing root equals ours, this node signs with its default gas limit. Otherwise it starts a search for
+    /// the gas limit that produces their root.
     pub(crate) async fn act_on_gas_limit_votes(&mut self, id: DutyId) {
         // Forget the adopted limit only once the default has a quorum. An expired wait is not enough, because
         // other clients take no part in a repeated registration.
@@ -120,7 +111,7 @@ impl CommitteeTask {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
                     tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
-                if self.gas_limit_votes(id).is_some_and(|poll| poll.adopt_gas_limit(gas_limit))
+                if self.gas_limit_votes(id).is_some_and(GasLimitVotes::adopt_gas_limit)
                     && let Some(run) = self.runs.get_mut(&id)
                 {
                     run.duty.runner.set_gas_limit(gas_limit);

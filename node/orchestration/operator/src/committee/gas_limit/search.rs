@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 use types::{Root, Slot};
 
 use crate::committee::Context;
-use crate::committee::gas_limit::poll::GasLimitMessage;
+use crate::committee::gas_limit::poll::RegistrationDraft;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::PriorityTier;
@@ -38,22 +38,20 @@ struct GasLimitSearchCache {
 }
 
 impl GasLimitSearch {
-    /// Searches for the gas limit that gives our unsigned registration or preferences (`draft`) the signing
-    /// root `root`. Returns `None` if no candidate matches. `rank` is the committee's scheduling priority.
+    /// Searches for the gas limit that gives our unsigned registration (`draft`) the signing root `root`.
+    /// Returns `None` if no candidate matches. `rank` is the committee's scheduling priority.
     pub(crate) async fn find_gas_limit(
         &self,
         context: &Context,
-        draft: GasLimitMessage,
+        draft: RegistrationDraft,
         root: Root,
         rank: PriorityTier,
     ) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
         let fits = move |gas_limit: &u64| draft.root_with_gas_limit(*gas_limit) == root;
-        let recommended = rules.beacon.gas_limits.at(rules.network.epoch_of(now));
         let powers = (24..30).map(|bits| 1 << bits);
-        let mut found =
-            history.found.into_iter().chain(recommended).chain(GAS_LIMITS).chain(powers).find(fits);
+        let mut found = history.found.into_iter().chain(GAS_LIMITS).chain(powers).find(fits);
         let rests = history
             .failed
             .is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());

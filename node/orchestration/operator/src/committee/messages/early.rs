@@ -3,7 +3,8 @@
 //!
 //! All duties of a slot are prepared together, so a message for a prepared slot that matches no duty is
 //! dropped. Registrations and exits are triggered by contract events, which operators see at different times,
-//! so their messages are buffered even if their slot is already prepared.
+//! so their messages are buffered even if their slot is already prepared. Those of payload attestations are
+//! kept until their slot is over, because such a duty may be created within it.
 //!
 //! **Bounds**: each operator has a [`QUOTA`]; the caller counts messages beyond it as dropped. Registrations
 //! and exits have the separate [`EVENT_QUOTA`]. When that is full, the operator's oldest message is dropped,
@@ -14,7 +15,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use duty::{BufferQuotas, Quota};
-use types::{SignedSsvMessage, Slot};
+use types::{RunnerRole, SignedSsvMessage, Slot};
 
 use crate::committee::DutyId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
@@ -83,6 +84,11 @@ impl MessageQueue {
     }
 }
 
+/// Returns `true` if the duty may be created after the other duties of its slot.
+fn may_be_created_late(id: &DutyId) -> bool {
+    id.role() == RunnerRole::PayloadAttester
+}
+
 impl Default for EarlyMessages {
     fn default() -> Self {
         Self {
@@ -105,7 +111,7 @@ impl EarlyMessages {
             // Discard the message if its slot's duties were already created, since no duty will claim it.
             // Compare with the current slot too: after a fast clock is corrected, slots before the last
             // prepared one are still to come.
-            self.prepared == Some(id.slot)
+            (self.prepared == Some(id.slot) && !may_be_created_late(&id))
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
         if is_useless {
@@ -133,7 +139,7 @@ impl EarlyMessages {
         let mut ready = self.messages.take_matching(&is_prepared);
         // All duties up to this slot have been created, so the messages still buffered for those slots belong
         // to no duty.
-        self.messages.take_matching(|id| id.slot <= slot);
+        self.messages.take_matching(|id| id.slot < slot || (id.slot == slot && !may_be_created_late(id)));
         ready.extend(self.contract_triggered.take_matching(&is_prepared));
         ready
     }
@@ -209,6 +215,19 @@ mod tests {
         keep(&mut early, other);
         assert_eq!(early.len(), 1, "its slot is prepared, and it is not ours");
         assert_eq!(early.take_for_created_duties(Slot(11), |id| *id == later).len(), 1);
+    }
+
+    #[test]
+    fn a_payload_attestation_that_is_created_within_its_slot_gets_its_messages() {
+        let mut early = EarlyMessages::default();
+        let [late, never] = [1, 2].map(|validator| id(9, RunnerRole::PayloadAttester, validator));
+        keep(&mut early, late);
+        assert!(early.take_for_created_duties(Slot(9), |_| false).is_empty());
+        keep(&mut early, late);
+        keep(&mut early, never);
+        assert_eq!(early.take_for_created_duties(Slot(9), |id| *id == late).len(), 2);
+        assert!(early.take_for_created_duties(Slot(10), |_| false).is_empty());
+        assert_eq!(early.len(), 0);
     }
 
     #[test]

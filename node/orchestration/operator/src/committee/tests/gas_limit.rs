@@ -1,7 +1,6 @@
 //! A node without a gas limit of its own, among operators that have one.
 
 use types::beacon::ValidatorRegistration;
-use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
     Address, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes,
 };
@@ -41,11 +40,7 @@ async fn hear(world: &mut World, run: DutyId, signers: &[OperatorId], gas_limit:
         .unwrap()
         .unsigned_message()
         .root_with_gas_limit(gas_limit);
-    let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
-        PartialSignatureType::ValidatorRegistration
-    } else {
-        PartialSignatureType::ProposerPreferences
-    };
+    let msg_type = PartialSignatureType::ValidatorRegistration;
     for &signer in signers {
         let partial_signature = SignatureBytes([1; 96]);
         let entry =
@@ -59,17 +54,9 @@ async fn hear(world: &mut World, run: DutyId, signers: &[OperatorId], gas_limit:
 
 /// The gas limit that this duty has when our share signs next.
 async fn signed(world: &mut World, run: DutyId) -> u64 {
-    let signing = async {
-        while !matches!(world.open_answer().await, Input::Signed { .. } | Input::ObjectsSigned(_)) {}
-    };
+    let signing = async { while !matches!(world.open_answer().await, Input::Signed { .. }) {} };
     tokio::time::timeout(Duration::from_secs(120), signing).await.unwrap();
-    let run = &world.committee.runs[&run];
-    run.duty
-        .runner
-        .registration()
-        .map(|ours| ours.gas_limit)
-        .or(run.duty.runner.preferences().map(|ours| ours.target_gas_limit))
-        .unwrap()
+    world.committee.runs[&run].duty.runner.registration().unwrap().gas_limit
 }
 
 /// Otherwise a liar and the nodes that once followed would keep a value alive that no honest operator has any
@@ -104,53 +91,6 @@ async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_o
     assert_eq!(find(12_345_678).await, None);
     assert_eq!(find(43_000_000).await, None);
     assert_eq!([find(12_340_000).await, find(45_000_000).await], [Some(12_340_000), Some(45_000_000)]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named() {
-    let mut world = World::in_gloas().await;
-    let (others, proposal_slot) = (others(&world), world.slot.saturating_add(6));
-    let ours = ProposerPreferences {
-        dependent_root: Root::repeat_byte(1),
-        proposal_slot,
-        validator_index: VALIDATOR,
-        fee_recipient: Address::repeat_byte(1),
-        target_gas_limit: DEFAULT_GAS_LIMIT,
-    };
-    let plan = |duty| DutyPlan {
-        preferences: vec![(duty, ours)],
-        follows_gas_limit: [VALIDATOR].into(),
-        ..DutyPlan::default()
-    };
-    let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
-    hear(&mut world, run, &others[2..], 77_000_000).await;
-    assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
-    hear(&mut world, run, &others[..2], 60_000_000).await;
-    assert_eq!(signed(&mut world, run).await, 60_000_000);
-
-    world.committee.open(CommitteeEvent::Tick { slot: proposal_slot.next() }).await;
-    let [named] = world.context.guards.disagreements.all().try_into().unwrap();
-    assert_eq!((named.operator, named.difference.gas_limit), (others[2], Some(77_000_000)));
-    assert_eq!(world.context.ledger.slot_records(proposal_slot).unwrap()[0].disagreeing, [others[2]]);
-}
-
-/// Two operators have set a gas limit, and one of them is dead: the other two sign the default.
-#[tokio::test(flavor = "multi_thread")]
-async fn an_operator_with_a_setting_signs_the_preferences_of_the_others_too() {
-    let mut world = World::in_gloas().await;
-    let (others, proposal_slot) = (others(&world), world.slot.saturating_add(6));
-    let ours = ProposerPreferences {
-        dependent_root: Root::repeat_byte(1),
-        proposal_slot,
-        validator_index: VALIDATOR,
-        fee_recipient: Address::repeat_byte(1),
-        target_gas_limit: 60_000_000,
-    };
-    let plan = |duty| DutyPlan { preferences: vec![(duty, ours)], ..DutyPlan::default() };
-    let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
-    assert_eq!(signed(&mut world, run).await, 60_000_000);
-    hear(&mut world, run, &others[..2], DEFAULT_GAS_LIMIT).await;
-    assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
 }
 
 /// Two operators have set a gas limit, and one of them is dead: the default can have no quorum.

@@ -7,7 +7,10 @@ use duty::collector::SignatureId;
 use duty::runner::Signable;
 use journal::Outcome;
 use types::beacon::gloas::preferences::ProposerPreferences;
-use types::{Address, SignatureBytes, TreeHash, signing};
+use types::{
+    Address, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes,
+    TreeHash, signing,
+};
 
 use super::registered::begin_signing;
 use super::*;
@@ -44,11 +47,12 @@ async fn signed(world: &mut World) -> Option<Root> {
     Some(preferences.dependent_root)
 }
 
-/// What a share signs for the preferences that depend on this block.
-fn signing_root(world: &World, proposal: Slot, dependent_root: Root) -> Root {
+/// What a share signs for these preferences.
+fn signing_root(world: &World, preferences: ProposerPreferences) -> Root {
     let rules = world.context.clock.rules();
-    let domain = rules.beacon.domain(BeaconDomainType::ProposerPreferences, rules.network.epoch_of(proposal));
-    signing::signing_root(preferences(proposal, dependent_root).tree_hash_root(), domain)
+    let epoch = rules.network.epoch_of(preferences.proposal_slot);
+    let domain = rules.beacon.domain(BeaconDomainType::ProposerPreferences, epoch);
+    signing::signing_root(preferences.tree_hash_root(), domain)
 }
 
 fn outcome(world: &World, proposal: Slot) -> Outcome {
@@ -69,7 +73,7 @@ async fn wishes_begin_anew_when_the_chain_changes_under_them_and_repeat_nothing(
     assert_eq!(signed(&mut world).await, Some(second));
 
     // When they have their outcome: here no beacon node takes them.
-    let root = signing_root(&world, proposal, second);
+    let root = signing_root(&world, preferences(proposal, second));
     let whole = duty::RecombineResult {
         id: SignatureId { validator: VALIDATOR, root },
         result: Ok(SignatureBytes([1; 96])),
@@ -139,4 +143,33 @@ async fn preferences_that_the_share_did_not_sign_are_signed_in_the_next_slot() {
     assert_eq!(signed(&mut world).await, Some(Root::ZERO));
     world.committee.open(CommitteeEvent::Tick { slot: world.slot.next() }).await;
     assert!(answer_within(&mut world, Duration::from_millis(500)).await.is_none());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operators_with_another_gas_limit_are_named_and_not_followed() {
+    let mut world = World::in_gloas().await;
+    let slot = world.slot.saturating_add(6);
+    let run = begin(&mut world, slot, Root::ZERO).await;
+    assert_eq!(signed(&mut world).await, Some(Root::ZERO));
+
+    let theirs = ProposerPreferences { target_gas_limit: 60_000_000, ..preferences(slot, Root::ZERO) };
+    let others: Vec<_> = members().into_iter().filter(|member| *member != world.own).take(2).collect();
+    for &signer in &others {
+        let entry = PartialSignatureMessage {
+            partial_signature: SignatureBytes([1; 96]),
+            signing_root: signing_root(&world, theirs),
+            signer,
+            validator_index: VALIDATOR,
+        };
+        let msg_type = PartialSignatureType::ProposerPreferences;
+        let bundle = PartialSignatureMessages { msg_type, slot, messages: List::new(vec![entry]).unwrap() };
+        let event = world.signed(run, MsgType::PartialSignature, bundle.as_ssz_bytes(), [signer], Vec::new());
+        world.committee.open(event).await;
+    }
+    assert!(answer_within(&mut world, Duration::from_millis(500)).await.is_none());
+
+    world.committee.open(CommitteeEvent::Tick { slot: slot.next() }).await;
+    let named = world.context.guards.disagreements.all();
+    assert_eq!(Vec::from_iter(named.iter().map(|one| one.difference.gas_limit)), [Some(60_000_000); 2]);
+    assert_eq!(world.context.ledger.slot_records(slot).unwrap()[0].disagreeing, others);
 }

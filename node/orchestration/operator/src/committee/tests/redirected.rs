@@ -16,15 +16,15 @@ use crate::state::duty_cache::DutyCache;
 const EVENT: BlockRef = BlockRef { number: 7, hash: Root::ZERO };
 
 /// What the registry says after this block.
-fn read(world: &World, block: u64) {
+pub(super) fn read(world: &World, block: u64) {
     let mut directory = RegistrySnapshot::clone(&world.context.directory.load());
     directory.block = block;
     directory.own.insert(public(50), Arc::new(own_validator(world)));
     world.context.directory.store(Arc::new(directory));
 }
 
-/// A scheduler that has heard of a change, whose duty is four slots before the world's.
-fn told_of_a_change(world: &World) -> DutyScheduler {
+/// A scheduler for the world's validator, which is active.
+pub(super) fn scheduler(world: &World) -> DutyScheduler {
     let context = Arc::clone(&world.context);
     context.statuses.add(&[Validator {
         public_key: public(50),
@@ -35,18 +35,23 @@ fn told_of_a_change(world: &World) -> DutyScheduler {
     }]);
     let routes = Arc::new(Mailboxes::default());
     routes.insert_mailbox(id(), world.mailbox.clone());
-    let (tell, told) = broadcast::channel(1);
-    let schedule = DutyScheduler {
-        context: Arc::clone(&context),
+    DutyScheduler {
+        context,
         duty_cache: Arc::new(DutyCache::default()),
         routes,
         heads: tokio::sync::watch::channel(None).1,
-        changes: FeeRecipientChanges::new(told),
+        changes: FeeRecipientChanges::new(broadcast::channel(1).1),
         preferences: StartedPreferences::default(),
         searcher: None,
         used: Default::default(),
-    };
-    let timestamp = context.clock.slot_start_ms(world.slot.saturating_sub(8)) / 1_000;
+    }
+}
+
+/// A scheduler that has heard of a change, whose duty is four slots before the world's.
+fn told_of_a_change(world: &World) -> DutyScheduler {
+    let (tell, told) = broadcast::channel(1);
+    let schedule = DutyScheduler { changes: FeeRecipientChanges::new(told), ..scheduler(world) };
+    let timestamp = world.context.clock.slot_start_ms(world.slot.saturating_sub(8)) / 1_000;
     tell.send(RecipientChange { owner: own_validator(world).owner, block: EVENT, timestamp }).unwrap();
     schedule
 }

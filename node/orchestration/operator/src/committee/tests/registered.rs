@@ -62,6 +62,7 @@ pub(super) async fn begin_signing(
         committee: &committee,
         slot: world.slot,
         highest_block: &|_| Slot(0),
+        bid_recipient: &|_| None,
     };
     let duties = factory.build_runners(&plan).at_once;
     let run = duties[0].id();

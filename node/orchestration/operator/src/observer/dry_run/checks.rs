@@ -118,12 +118,15 @@ impl DryRunTask {
         decision: &Decision,
     ) -> Result<Vec<(SignTask, BeaconRole)>, Failure> {
         self.check_fork_and_clock(state.slot)?;
+        let recipients = self.node.freshness.proposal_recipients();
+        let epoch = self.node.clock.epoch_of(state.slot);
         let factory = RunnerFactory {
             rules: self.node.clock.rules(),
             own: self.run.operator,
             committee: state.directory.committee(decision.committee).ok_or_else(Failure::not_scheduled)?,
             slot: state.slot,
             highest_block: &|_| Slot(0),
+            bid_recipient: &|own| recipients.at_cutoff(own, epoch),
         };
         let entries = runner_plan.validator_duties().iter();
         let keys = entries.filter_map(|duty| {
@@ -131,9 +134,17 @@ impl DryRunTask {
         });
         let watermarks =
             self.watermarks.lock().get(&decision.id.validator_key()).copied().unwrap_or_default();
-        let setup =
-            factory.runner_setup(runner_plan.role(), state.slot, Arc::new(keys.collect()), watermarks.block);
+        let setup = factory.runner_setup(plan, runner_plan, Arc::new(keys.collect()), watermarks.block);
         let checked = setup.value_check(runner_plan).check(&decision.value);
+        if let Some(own) = plan.proposer_of(runner_plan)
+            && checked.is_err()
+            && setup.beacon_fork.is_gloas()
+            && setup.facts.fee_recipient.is_none()
+        {
+            self.check_registry_age(state.slot, &own.public_key)?;
+            let detail = "the registry is too new to know whom a bid for this block had to pay";
+            return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
+        }
         checked.map_err(|refusal| Failure::value_refused(refusal.reason))?;
         setup
             .signing_tasks(runner_plan, &decision.value)

@@ -122,7 +122,12 @@ fn what_differs_in_an_operators_preferences_is_named() {
 fn blocks_that_pay_a_stranger_are_counted() {
     let guards = SafetyState::default();
     (0..2).for_each(|slot| {
-        guards.report_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9));
+        guards.report_wrong_recipient(
+            own(Address::ZERO).public_key,
+            Slot(slot),
+            Address::ZERO,
+            Address::repeat_byte(9),
+        );
     });
     assert_eq!(guards.wrong_fee_recipient_count(), 2);
 }

@@ -171,6 +171,7 @@ impl World {
                 committee: &self.committee,
                 slot: SLOT,
                 highest_block: &|share| share_watermarks.block_watermark(share),
+                bid_recipient: &|own| Some(own.fee_recipient),
             };
             let assigned = factory.build_runners(&plan);
             assert!(assigned.refused.is_empty(), "{:?}", assigned.refused);

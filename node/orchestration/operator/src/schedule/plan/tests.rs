@@ -136,6 +136,24 @@ fn no_sync_duty_is_planned_where_no_committee_can_agree_on_a_beacon_vote() {
 }
 
 #[test]
+fn the_next_sync_committee_signs_in_the_last_slot_of_a_period() {
+    let last = Slot(8_191);
+    let world = World::new(last, &[7, 8]);
+    for (period, number) in [(0, 7), (1, 8)] {
+        let seat = SyncDuty { public_key: key(number), validator_index: index(number), seats: vec![3] };
+        world.duty_cache.put_sync_duties(period, BTreeSet::from([index(7), index(8)]), vec![seat]);
+    }
+    for role in [BeaconRole::SyncCommittee, BeaconRole::SyncCommitteeContribution] {
+        for (slot, number) in [(Slot(8_190), 7), (last, 8), (last.next(), 8)] {
+            let plan = world.plan(slot);
+            let signers: Vec<_> =
+                plan.duties().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect();
+            assert_eq!(signers, [index(number)], "{role:?} in slot {slot}");
+        }
+    }
+}
+
+#[test]
 fn who_attests_may_be_selected_to_aggregate() {
     use BeaconRole::{Aggregator, Attester, Proposer, SyncCommittee, SyncCommitteeContribution};
     let slot = Slot(3_205);
@@ -238,7 +256,9 @@ fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
     world
         .duty_cache
         .put_preference_duties(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
-    let mut plans = plan_preferences(&world.plan_inputs(), &world.duty_cache.proposals_after(slot));
+    let proposals = world.duty_cache.proposals_after(slot);
+    let mut plans =
+        plan_preferences(&world.plan_inputs(), &proposals, |own, _| Some(own.fee_recipient)).ready;
     let [(duty, preferences)] = &plans.remove(&COMMITTEE).unwrap().preferences[..] else {
         panic!("one proposal to come")
     };
@@ -246,9 +266,20 @@ fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
     assert_eq!((preferences.dependent_root, preferences.proposal_slot), (dependent_root, next));
     assert_eq!(
         (preferences.fee_recipient, preferences.target_gas_limit),
-        (Address::repeat_byte(7), 30_000_000),
-        "that of registrations, as the other clients sign, whatever the chain recommends"
+        (Address::repeat_byte(7), 200_000_000),
+        "SSV's schedule, whatever the beacon nodes recommend"
     );
+}
+
+#[test]
+fn preferences_have_their_own_setting_or_the_schedule_and_never_the_gas_limit_of_registrations() {
+    let rules = gloas_chain(20);
+    let for_registrations = ProposalConfig { gas_limit: Some(45_000_000), ..ProposalConfig::default() };
+    assert_eq!(for_registrations.preferences_gas_limit(&rules, Epoch(20)), 200_000_000);
+    assert_eq!(for_registrations.preferences_gas_limit(&chain(), Epoch(20)), 36_000_000, "no schedule");
+    let for_preferences = ProposalConfig { gloas_gas_limit: Some(150_000_000), ..ProposalConfig::default() };
+    assert_eq!(for_preferences.preferences_gas_limit(&rules, Epoch(20)), 150_000_000);
+    assert_eq!(for_preferences.registration_gas_limit(&rules.network, Epoch(19)), 30_000_000);
 }
 
 #[test]
@@ -297,7 +328,7 @@ fn two_owners_in_one_committee_sign_by_their_own_rules() {
     let builders = |byte| vec![DirectBuilder { auth_data: data(byte), ..DirectBuilder::default() }];
     world.proposals.builders = builders(7);
     let strict = OwnerRules { gas_limit: Some(45), builders: Some(builders(8)), ..OwnerRules::default() };
-    let local = OwnerRules { builder: Some(false), ..OwnerRules::default() };
+    let local = OwnerRules { builder: Some(false), gloas_gas_limit: Some(46), ..OwnerRules::default() };
     world
         .proposals
         .owners
@@ -308,11 +339,11 @@ fn two_owners_in_one_committee_sign_by_their_own_rules() {
     assert_eq!(limits, [(index(7), 30_000_000), (index(8), 45)]);
 
     let duty = |n| ProposerDuty { public_key: key(n), validator_index: index(n), slot: Slot(n.into()) };
-    let plans = plan_preferences(&world.plan_inputs(), &[7, 8, 9].map(|number| (Root::ZERO, duty(number))));
+    let proposals = [7, 8, 9].map(|number| (Root::ZERO, duty(number)));
+    let plans = plan_preferences(&world.plan_inputs(), &proposals, |own, _| Some(own.fee_recipient)).ready;
     let plan = &plans[&COMMITTEE];
     let limits: Vec<_> = plan.preferences.iter().map(|(_, one)| one.target_gas_limit).collect();
-    assert_eq!(limits, [30_000_000, 45, 30_000_000]);
-    assert_eq!(plan.follows_gas_limit, [index(7), index(9)].into());
+    assert_eq!(limits, [36_000_000, 36_000_000, 46]);
     let auth_data = [7, 8, 9].map(|number| plan.auth_data[&index(number)].clone());
     assert_eq!(auth_data, [vec![data(7)], vec![data(8)], vec![]]);
 }

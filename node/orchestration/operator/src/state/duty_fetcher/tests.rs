@@ -92,14 +92,21 @@ fn directory(own: PublicKeyBytes) -> RegistrySnapshot {
     directory
 }
 
+fn unknown_recipients(clock: &Arc<SlotClock>) -> ProposalRecipients {
+    let (_, registry) = tokio::sync::watch::channel(registry::RegistryStatus::default());
+    ProposalRecipients { clock: Arc::clone(clock), registry }
+}
+
 /// A fetcher for this validator that knows nothing yet.
 fn fetcher_of(own: PublicKeyBytes, beacon: BeaconNodes) -> DutyFetcher {
+    let clock = Arc::new(SlotClock::new(chain()));
     DutyFetcher {
-        clock: Arc::new(SlotClock::new(chain())),
+        clock: Arc::clone(&clock),
         beacon,
         directory: Arc::new(ArcSwap::from_pointee(directory(own))),
         statuses: ValidatorStatuses::default(),
         duty_cache: Arc::default(),
+        recipients: unknown_recipients(&clock),
         registry_view: Arc::default(),
         wake_fetcher: Arc::default(),
     }
@@ -198,6 +205,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
         directory: Arc::clone(&directories),
         statuses: ValidatorStatuses::default(),
         duty_cache: Arc::clone(&duty_cache),
+        recipients: unknown_recipients(&clock),
         registry_view: Arc::clone(&registry_view),
         wake_fetcher: Arc::clone(&wake_fetcher),
     };
@@ -291,6 +299,7 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     let (registry_view, statuses) =
         (Arc::new(ArcSwap::from_pointee(GossipRegistryView::default())), ValidatorStatuses::default());
     let duties = DutyFetcher {
+        recipients: unknown_recipients(&clock),
         clock,
         beacon: beacon.clone(),
         directory,
