@@ -244,7 +244,7 @@ impl FailureReason {
                 "Contact the operators listed as missing. If this node is among them, or heard no other, begin with `capstan status`."
             }
             Self::PreSignaturesDisagree => {
-                "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
+                "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit (proposals.gloas_gas_limit for preferences) and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
             }
             Self::Doppelganger => {
                 "The validator signs once it was silent for two epochs, or its committee is seen to sign. If this persists, it is active elsewhere: have the owner find that instance and stop it."

@@ -282,8 +282,7 @@ fn who_never_signed_our_preferences_is_named_when_their_slot_is_over() {
     let mut world = World::new(BeaconRole::ProposerPreferences);
     (0..4).for_each(|place| assert!(world.begin(place, vec![preferences(1)])));
     // The last two sign anew, each something else.
-    world.nodes[2].machine.set_gas_limit(45_000_000);
-    assert!(world.feed(2, Input::Begin));
+    assert!(world.begin(2, vec![preferences(8)]));
     assert!(world.begin(3, vec![preferences(9)]));
     world.deliver_all();
     assert!(world.nodes.iter().all(|node| node.disagreeing.is_empty()));
@@ -304,6 +303,15 @@ fn leave_to_ask_builders_travels_in_a_bundle_of_its_own() {
         assert_eq!(node.ends, [DutyEnd::Submitted]);
         world.check_submitted(place);
     }
+}
+
+#[test]
+fn a_bundle_with_more_signatures_than_its_type_allows_is_not_stored() {
+    let mut world = World::new(BeaconRole::ProposerPreferences);
+    assert!(world.begin(1, vec![preferences(1), preferences(2)]));
+    let (_, message) = world.wire.pop_front().unwrap();
+    let step = world.nodes[0].machine.step(Input::Message(message));
+    assert_eq!(step.refusal, Some(types::RefusalCode::WrongRootsCount.into()));
 }
 
 #[test]

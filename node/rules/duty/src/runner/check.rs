@@ -10,33 +10,27 @@
 //!    `WrongValidatorIndex`).
 //! 5. The slot is that of our duty (no code).
 //! 6. For a proposal, our share has signed no block at or after this slot.
-//! 7. For sync contributions, no subcommittee has two different ones (no code).
+//! 7. An aggregate or sync contributions belong to the duty: see [`super::aggregate_check`].
 //!
 //! For an aggregator committee duty, the data decodes (`AggCommConsensusDataDecode`) and is valid in itself
 //! (the other `AggComm` codes).
 //!
 //! The fork named in the data's `version` field must be Gloas if, and only if, the slot is in Gloas
-//! (`QbftValueInvalid`). From Gloas on, proposals have their own rules: see [`super::proposal_check`].
-//!
-//! Rules 5 and 7 are not in ssv-spec, which signs whatever is decided. We refuse such values so that the next
-//! round's leader can propose a usable one. Rule 5: partial signatures are sent with the slot in the decided
-//! value, so a wrong slot makes them useless. Rule 7: we sign only one contribution per subcommittee, but
-//! other operators refuse a message that lacks a signature for any decided contribution.
+//! (`QbftValueInvalid`); sync contributions may also name Altair. From Gloas on, proposals have their own
+//! rules: see [`super::proposal_check`].
 //!
 //! Rule 7 does not apply to an aggregator committee duty, because refusing its value would also fail the
-//! committee's other validators. There we sign the first of the two contributions.
-
-use std::collections::BTreeMap;
+//! committee's other validators. There we sign the first of two contributions for one subcommittee.
 
 use qbft::{ValueCheck, ValueRefusal};
-use types::consensus_data::{AggregatorCommitteeConsensusData, Contributions, ProposerConsensusData};
+use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
     BeaconFork, BeaconRole, DataVersion, Decode, Mainnet, Minimal, Preset, PresetName, PublicKeyBytes,
     RefusalCode, Slot, SsvFork, ValidatorDuty, ValidatorIndex,
 };
 
-use super::proposal_check;
 use super::setup::ValueCheckContext;
+use super::{aggregate_check, proposal_check};
 use crate::refusal::{refuse_value, refuse_without_code};
 
 /// The QBFT value check of a single-validator duty: a block proposal, an aggregate or sync contributions.
@@ -56,7 +50,7 @@ pub struct DutyValueCheck {
     pub validator: ValidatorIndex,
     /// The slot of our duty.
     pub slot: Slot,
-    /// The current epoch, and the highest slot for which our share has signed a block.
+    /// What the check needs beyond the duty.
     pub facts: ValueCheckContext,
 }
 
@@ -74,19 +68,31 @@ impl DutyValueCheck {
         if !valid {
             return refuse_value(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
-        // Sync contributions skip the check of the data's `version` field, because that field always names
-        // Altair for them, whatever the current fork is.
-        if self.role != BeaconRole::SyncCommitteeContribution {
+        // Contributions have one encoding in all forks. Anchor 1.5.0-rc.1 and ssv 3.0.0-unstable.1 name Altair
+        // for it at Gloas slots too, where ssv-spec wants Gloas.
+        let is_contribution = self.role == BeaconRole::SyncCommitteeContribution;
+        if !(is_contribution && data.version == DataVersion::Altair) {
             check_data_version(self.beacon_fork, data.version)?;
         }
         self.check_epoch(&data.duty)?;
         self.check_role(&data.duty)?;
         self.check_validator(&data.duty)?;
-        if data.duty.slot != self.slot {
+        self.check_slot(&data.duty)?;
+        if self.role == BeaconRole::Proposer {
+            return self.check_not_slashable(data);
+        }
+        match self.preset {
+            PresetName::Mainnet => aggregate_check::check_aggregated::<Mainnet>(data),
+            PresetName::Minimal => aggregate_check::check_aggregated::<Minimal>(data),
+        }
+    }
+
+    /// Refuses a proposed value whose duty is for another slot than ours.
+    pub(super) fn check_slot(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
+        if duty.slot != self.slot {
             return refuse_without_code("the duty is for a different slot");
         }
-        self.check_not_slashable(data)?;
-        self.check_no_conflicting_contributions(data)
+        Ok(())
     }
 
     /// Refuses a proposed value whose duty is more than one epoch after the current epoch.
@@ -99,7 +105,7 @@ impl DutyValueCheck {
     }
 
     /// Refuses a proposed value whose duty has a different beacon role from our duty.
-    pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
+    fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.role != self.role {
             return refuse_value(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
         }
@@ -118,26 +124,8 @@ impl DutyValueCheck {
         Ok(())
     }
 
-    /// Refuses a proposed value that holds two different sync contributions for the same subcommittee.
-    fn check_no_conflicting_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
-        if self.role != BeaconRole::SyncCommitteeContribution {
-            return Ok(());
-        }
-        let contradicts = match self.preset {
-            PresetName::Mainnet => has_conflicting_contributions::<Mainnet>(&data.data_ssz),
-            PresetName::Minimal => has_conflicting_contributions::<Minimal>(&data.data_ssz),
-        };
-        if contradicts {
-            return refuse_without_code("two different contributions for one subcommittee");
-        }
-        Ok(())
-    }
-
     /// Refuses a proposed block if our share has already signed a block at the same or a later slot.
     fn check_not_slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
-        if self.role != BeaconRole::Proposer {
-            return Ok(());
-        }
         match (data.block(self.preset), self.facts.highest_block) {
             (Ok(block), Some(highest)) if block.slot() <= highest => {
                 refuse_without_code("the local share has already signed a block at or beyond this slot")
@@ -175,17 +163,6 @@ impl ValueCheck for DutyValueCheck {
     }
 }
 
-/// Returns `true` if `bytes` encodes two different sync contributions for one subcommittee. Returns `false`
-/// if `bytes` does not decode; the caller has already refused such a value.
-fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
-    let entries = Contributions::<P>::from_ssz_bytes(bytes).map(|entries| entries.0).unwrap_or_default();
-    let mut firsts = BTreeMap::new();
-    entries.iter().any(|entry| {
-        let first = *firsts.entry(entry.contribution.subcommittee_index).or_insert(entry);
-        first != entry
-    })
-}
-
 /// The QBFT value check of an aggregator committee duty.
 #[derive(Debug, Clone, Copy)]
 pub struct AggregationCheck {
@@ -220,11 +197,9 @@ fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<()
 #[cfg(test)]
 mod tests {
     use super::*;
-    use types::beacon::{
-        AggregateAndProofElectra, AttestationData, AttestationElectra, SyncCommitteeContribution,
-    };
-    use types::consensus_data::{Contribution, ValidatorConsensusData};
-    use types::{ByteList, Encode, Epoch, List, Root, SignatureBytes};
+    use types::beacon::{AggregateAndProofElectra, AttestationData, AttestationElectra};
+    use types::consensus_data::ValidatorConsensusData;
+    use types::{ByteList, Encode, Epoch, SignatureBytes};
 
     const BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
 
@@ -253,7 +228,7 @@ mod tests {
             public_key: PublicKeyBytes([7; 48]),
             validator: ValidatorIndex(3),
             slot: Slot(64),
-            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block },
+            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block, fee_recipient: None },
         }
     }
 
@@ -300,7 +275,7 @@ mod tests {
             aggregator_index: ValidatorIndex(3),
             aggregate: AttestationElectra {
                 aggregation_bits: ssz::BitList::with_capacity(4).unwrap(),
-                data: AttestationData::default(),
+                data: AttestationData { slot: Slot(64), ..AttestationData::default() },
                 signature: SignatureBytes([1; 96]),
                 committee_bits: ssz::BitVector::new(),
             },
@@ -321,34 +296,6 @@ mod tests {
         assert_eq!(refused(BeaconFork::Fulu, DataVersion::Gloas), other);
         assert_eq!(refused(BeaconFork::Gloas, DataVersion::Fulu), other);
         assert_eq!(refused(BeaconFork::Gloas, DataVersion::Gloas), None);
-    }
-
-    #[test]
-    fn one_subcommittee_has_one_contribution() {
-        let contribution = |subcommittee_index, byte| Contribution::<Mainnet> {
-            selection_proof: SignatureBytes([byte; 96]),
-            contribution: SyncCommitteeContribution {
-                slot: Slot(64),
-                beacon_block_root: Root::repeat_byte(2),
-                subcommittee_index,
-                aggregation_bits: ssz::BitVector::new(),
-                signature: SignatureBytes([3; 96]),
-            },
-        };
-        let check =
-            DutyValueCheck { role: BeaconRole::SyncCommitteeContribution, ..check(SsvFork::Alan, None) };
-        let refused = |entries: Vec<Contribution<Mainnet>>| {
-            let bytes = data(|data| {
-                data.duty.role = BeaconRole::SyncCommitteeContribution;
-                let entries = Contributions(List::new(entries).unwrap()).as_ssz_bytes();
-                data.data_ssz = ByteList::new(entries).unwrap();
-            });
-            check.check(&bytes).is_err()
-        };
-        assert!(!refused(vec![contribution(0, 1), contribution(1, 1)]));
-        // A validator with two positions in one subcommittee has the same contribution twice.
-        assert!(!refused(vec![contribution(0, 1), contribution(1, 1), contribution(0, 1)]));
-        assert!(refused(vec![contribution(0, 1), contribution(1, 1), contribution(0, 2)]));
     }
 
     /// In Alan one type serves three roles, so a wrong role has its own refusal code.

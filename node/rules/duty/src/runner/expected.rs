@@ -78,11 +78,11 @@ impl ExpectedSignatures {
         }
         let roots: BTreeSet<_> = entries.iter().map(|entry| entry.signing_root).collect();
         let is_known = |root: &Root| self.ids.iter().any(|id| id.root == *root);
-        let has_first = self.ids.first().is_some_and(|id| roots.contains(&id.root));
-        if has_first && roots.len() == entries.len() && roots.iter().all(is_known) {
-            return Ok(());
+        if !roots.iter().all(is_known) {
+            return Err(RefusalCode::WrongSigningRoot);
         }
-        Err(RefusalCode::WrongSigningRoot)
+        let has_first = self.ids.first().is_some_and(|id| roots.contains(&id.root));
+        if has_first && roots.len() == entries.len() { Ok(()) } else { Err(RefusalCode::WrongRootsCount) }
     }
 
     /// Checks that the partial signatures of a single-validator duty have exactly the expected signing roots,

@@ -16,8 +16,9 @@
 //!   full block; the others submit the decided one.
 //! * From Gloas on, the value of a proposal is the block and its payload root. If the beacon node built the
 //!   payload, the payload envelope is signed with the block, in one bundle. Each reaches its quorum
-//!   separately, so that the failure of one does not affect the other. Every operator submits the block. Only
-//!   an operator who has the payload submits the envelope, and its duty lasts until it has done so.
+//!   separately, so that a failure of the envelope does not affect the block. Every operator submits the block.
+//!   Only an operator who has the payload submits the envelope, after the block, and its duty lasts until it
+//!   has done so.
 //! * Messages that arrive too early are buffered (see [`crate::waiting`]).
 //! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
 //!
@@ -53,6 +54,7 @@
 //!   `NoRunningDuty` depends.
 
 mod accept;
+mod aggregate_check;
 mod check;
 mod decided;
 mod expected;
@@ -75,6 +77,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use qbft::Controller;
 use types::beacon::AnyContribution;
+use types::beacon::gloas::payload::BlindedEnvelope;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
@@ -138,8 +141,13 @@ pub struct Runner {
     /// we join the instance without waiting for our own input value.
     round_change_senders: BTreeSet<OperatorId>,
     own_block: Option<OwnBlock>,
-    /// The execution payload of our block, if our beacon node built it (from Gloas on).
-    own_payload: Option<OwnPayload>,
+    /// The execution payload of our block and its blinded envelope, if our beacon node built it (from Gloas
+    /// on).
+    own_payload: Option<(OwnPayload, BlindedEnvelope)>,
+    /// Whether the signature of the decided block has been recombined.
+    has_block_signature: bool,
+    /// The payload envelope's signature, while that of its block is missing.
+    early_envelope: Option<(SignatureId, SignatureBytes)>,
     own_value: Option<Vec<u8>>,
     decision: Option<Decision>,
     /// Operators whose partial selection proofs have arrived, in an aggregator committee duty.
@@ -191,6 +199,8 @@ impl Runner {
             round_change_senders: BTreeSet::new(),
             own_block: None,
             own_payload: None,
+            has_block_signature: false,
+            early_envelope: None,
             own_value: None,
             decision: None,
             proof_senders: BTreeSet::new(),

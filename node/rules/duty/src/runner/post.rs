@@ -1,5 +1,6 @@
 //! The post-consensus stage of a [`Runner`]: signs the decided value, and submits the recombined signatures.
 
+use types::beacon::gloas::payload::BlindedEnvelope;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
@@ -132,7 +133,10 @@ impl Runner {
         results: Vec<RecombineResult>,
         out: &mut Vec<Effect>,
     ) -> Result<()> {
-        let (verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
+        let (mut verified, all_verified) = self.process_recombination_results(Stage::Post, results, out);
+        if self.is_proposal_post_consensus(Stage::Post) {
+            self.put_envelope_after_block(&mut verified);
+        }
         self.submit_recombined(&verified, out);
         if all_verified {
             return Ok(());
@@ -142,6 +146,19 @@ impl Runner {
         } else {
             RefusalCode::ReconstructSignature.into()
         })
+    }
+
+    /// Holds back the envelope's signature until the block's is there, since a beacon node drops an envelope
+    /// whose block it does not know.
+    fn put_envelope_after_block(&mut self, verified: &mut Vec<(SignatureId, SignatureBytes)>) {
+        let is_envelope = |id: SignatureId| self.post_expected.signing_order_index(id) != Some(0);
+        if let Some(place) = verified.iter().position(|(id, _)| is_envelope(*id)) {
+            self.early_envelope = Some(verified.remove(place));
+        }
+        self.has_block_signature |= !verified.is_empty();
+        if self.has_block_signature {
+            verified.extend(self.early_envelope.take());
+        }
     }
 
     /// Submits each decided block, payload envelope, aggregate or sync contribution whose recombined
@@ -164,7 +181,7 @@ impl Runner {
             if !wanted {
                 continue;
             }
-            if let (Signable::Envelope(_), Some(payload)) = (&task.object, &self.own_payload) {
+            if let (Signable::Envelope(_), Some((payload, _))) = (&task.object, &self.own_payload) {
                 let contents = Box::new(payload.clone().sign(signature));
                 out.push(Effect::Submit(Submission::Envelope { id, contents }));
                 continue;
@@ -189,12 +206,9 @@ impl Runner {
 
 /// Returns `true` if we have all the data needed to submit the message that `task` signs. We lack it only for
 /// a payload envelope whose execution payload was built by another operator's beacon node.
-fn can_submit(task: &SignTask, payload: Option<&OwnPayload>) -> bool {
+fn can_submit(task: &SignTask, payload: Option<&(OwnPayload, BlindedEnvelope)>) -> bool {
     match &task.object {
-        Signable::Envelope(envelope) => payload.is_some_and(|own| {
-            own.envelope.beacon_block_root == envelope.beacon_block_root
-                && own.envelope.blinded() == *envelope
-        }),
+        Signable::Envelope(envelope) => payload.is_some_and(|(_, own)| own == envelope),
         Signable::Randao(_)
         | Signable::Block(_)
         | Signable::SlotSelection(_)

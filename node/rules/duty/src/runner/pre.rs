@@ -263,8 +263,9 @@ impl Runner {
                 value::encode_block_value(duty, self.own_block.insert(own).block_to_propose())
             }
             (DutySpec::Proposal(duty), Some(FetchedData::SelfBuilt(block, payload))) => {
+                let blinded = block.envelope().map(|own| payload.envelope.blinded_with(own.payload_root));
+                self.own_payload = blinded.map(|blinded| (*payload, blinded));
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
-                self.own_payload = Some(*payload);
                 value::encode_block_value(duty, self.own_block.insert(own).block_to_propose())
             }
             (_, Some(FetchedData::Aggregates { aggregates, contributions })) => {

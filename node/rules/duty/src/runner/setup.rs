@@ -5,8 +5,8 @@ use std::sync::Arc;
 use qbft::{Controller, ValueCheck};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
-    AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, MessageId, PartialSignatureType, PresetName,
-    PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
+    Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, MessageId, PartialSignatureType,
+    PresetName, PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
 };
 
 use super::check::{AggregationCheck, DutyValueCheck};
@@ -134,14 +134,15 @@ pub enum ProposalForm {
     AsFetched,
 }
 
-/// Inputs of the QBFT value check, read when the duty starts: the current epoch, and the highest slot for
-/// which our key share has signed a block.
+/// Inputs of the QBFT value check, read when the duty starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueCheckContext {
     /// The current epoch by the wall clock.
     pub current_epoch: Epoch,
     /// The highest slot for which our share has signed a block.
     pub highest_block: Option<Slot>,
+    /// Whom a builder's bid must pay. If that is not known, every builder's bid is refused.
+    pub fee_recipient: Option<Address>,
 }
 
 /// The fixed parameters of a [`Runner`](super::Runner): forks, operators, keys and signing domains.
@@ -159,8 +160,7 @@ pub struct RunnerSetup {
     pub proposal_form: ProposalForm,
     /// The rule that selects aggregators.
     pub selection: Arc<dyn AggregatorSelector>,
-    /// The current epoch and the highest slot for which our share has signed a block, for the QBFT value
-    /// check.
+    /// What the QBFT value check needs beyond the duty.
     pub facts: ValueCheckContext,
 }
 

@@ -62,7 +62,7 @@ impl Runner {
         let contributions: Vec<_> = self.contributions.iter().flat_map(decode).collect();
         match &self.plan {
             DutySpec::Aggregation(duty) => encode_aggregate::<P>(duty, fork, selected, aggregates),
-            DutySpec::Contribution(duty) => encode_contributions::<P>(duty, selected, &contributions),
+            DutySpec::Contribution(duty) => encode_contributions::<P>(duty, fork, selected, &contributions),
             DutySpec::AggregatorCommittee(_) => {
                 encode_aggregator_committee_value(fork, selected, aggregates, &contributions)
             }
@@ -98,9 +98,10 @@ fn encode_aggregate<P: Preset>(
 }
 
 /// Encodes one validator's sync contributions as a QBFT value. As in ssv-spec, the value's `version` field
-/// always names the Altair fork, whatever the current fork is.
+/// names Altair until Gloas, and the slot's fork from then on. The encoding stays the same.
 fn encode_contributions<P: Preset>(
     duty: &ValidatorDuty,
+    fork: BeaconFork,
     selected: &[SelectedAggregator],
     contributions: &[SyncCommitteeContribution<P>],
 ) -> Option<Vec<u8>> {
@@ -114,7 +115,8 @@ fn encode_contributions<P: Preset>(
         return None;
     }
     let data = Contributions(List::new(entries).ok()?).as_ssz_bytes();
-    encode_duty_value(duty, DataVersion::Altair, data)
+    let version = if fork.is_gloas() { fork.data_version() } else { DataVersion::Altair };
+    encode_duty_value(duty, version, data)
 }
 
 /// Encodes the aggregates and sync contributions of all selected validators as one QBFT value.

@@ -34,9 +34,9 @@ use types::{
     SsvFork, ValidatorDuty,
 };
 
-use crate::collector::SignatureId;
+use crate::collector::{PartialsCollector, SignatureId};
 use crate::recombine::CommitteeKeys;
-use crate::refusal::Result;
+use crate::refusal::{Refusal, Result};
 use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
@@ -47,6 +47,15 @@ pub const MAX_PREFERENCES: usize = 4;
 /// Maximum number of builder request authorisations (signed messages with which a proposer requests bids from
 /// builders) that gossip validation accepts per operator and block proposal.
 pub const MAX_AUTHORISATIONS: usize = 8;
+
+/// Returns the data that authorises requests to the builder at `url`, unless the builder specifies other data:
+/// its host in lower case (builder-specs). Returns `None` for a URL that is not ASCII, since clients disagree
+/// on its lower case.
+#[must_use]
+pub fn default_auth_data(url: &str) -> Option<Vec<u8>> {
+    let parsed = url::Url::parse(url).ok().filter(|_| url.is_ascii())?;
+    Some(parsed.host_str()?.as_bytes().to_vec())
+}
 
 /// The fixed parameters of a payload attestation or proposer preferences duty.
 #[derive(Debug, Clone)]
@@ -107,8 +116,8 @@ impl SignOnlyRunner {
     /// Creates the runner of a payload attestation (`objects` is empty) or of proposer preferences.
     ///
     /// # Errors
-    /// [`RefusalCode::WrongBeaconRoleType`] for any other role, and [`RefusalCode::NoValidatorShares`] if the
-    /// validator's keys are not in `setup`.
+    /// [`RefusalCode::WrongBeaconRoleType`] for any other role, [`Refusal::NotOneShare`] unless `setup` has
+    /// the keys of exactly one validator, and [`RefusalCode::NoValidatorShares`] if that is another one.
     pub fn new(setup: SignOnlySetup, duty: ValidatorDuty, objects: Vec<Signable>) -> Result<Self> {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
@@ -124,6 +133,9 @@ impl SignOnlyRunner {
             | BeaconRole::VoluntaryExit
             | BeaconRole::Other(_) => return Err(RefusalCode::WrongBeaconRoleType.into()),
         };
+        if setup.keys.len() != 1 {
+            return Err(Refusal::NotOneShare { held: setup.keys.len() });
+        }
         if setup.keys.get(duty.validator_index).is_none() {
             return Err(RefusalCode::NoValidatorShares.into());
         }
@@ -157,6 +169,12 @@ impl SignOnlyRunner {
         self.id
     }
 
+    /// Returns the partial signatures received so far.
+    #[must_use]
+    pub const fn signatures(&self) -> &PartialsCollector {
+        self.parts.collector()
+    }
+
     /// Returns `true` if the duty has ended and cannot restart. A proposer preferences duty can restart after
     /// a reorg, so for that duty this is `true` only once it has expired.
     #[must_use]
@@ -180,15 +198,6 @@ impl SignOnlyRunner {
         self.objects
             .iter()
             .find_map(|object| if let Signable::Preferences(it) = object { Some(it) } else { None })
-    }
-
-    /// Sets the target gas limit of the proposer preferences. It takes effect when the duty next begins.
-    pub fn set_gas_limit(&mut self, gas_limit: u64) {
-        for object in &mut self.objects {
-            if let Signable::Preferences(preferences) = object {
-                preferences.target_gas_limit = gas_limit;
-            }
-        }
     }
 
     /// Returns the partial signature type for a message to sign (`object`), or `None` if that message belongs

@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{MAX_PREFERENCES, MessageToSign, SignOnlyRunner};
+use super::{MAX_AUTHORISATIONS, MAX_PREFERENCES, MessageToSign, SignOnlyRunner};
 use crate::acceptance::validate_message;
 use crate::answer::{SubmitError, WithholdReason};
 use crate::bundle;
@@ -175,7 +175,11 @@ impl SignOnlyRunner {
         }
         let validator = Some(self.duty.validator_index);
         bundle::validate_partials(&bundle, signer, &self.setup.committee, self.duty.slot, validator)?;
-        if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
+        let is_builder_auth = bundle.msg_type == PartialSignatureType::BuilderRequestAuth;
+        if bundle.messages.len() > if is_builder_auth { MAX_AUTHORISATIONS } else { 1 } {
+            return Err(RefusalCode::WrongRootsCount.into());
+        }
+        if !is_builder_auth {
             self.last_signed
                 .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
         }

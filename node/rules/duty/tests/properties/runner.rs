@@ -164,7 +164,11 @@ pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {
         beacon_fork: recipe.beacon_fork,
         proposal_form: ProposalForm::Blinded,
         selection: Arc::new(recipe.selects),
-        facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+        facts: ValueCheckContext {
+            current_epoch: Epoch(1),
+            highest_block: Some(Slot(40)),
+            fee_recipient: None,
+        },
     }
 }
 

@@ -110,11 +110,11 @@ fn a_proposers_bundle_holds_the_block_and_at_most_the_envelope() {
         let message = world.message(1, MsgType::PartialSignature, bundle.as_ssz_bytes());
         world.refusal(0, message)
     };
-    let wrong = Some(RefusalCode::WrongSigningRoot.code());
-    assert_eq!(refusal(&[envelope]), wrong, "the block is mandatory");
-    assert_eq!(refusal(&[block, other]), wrong);
-    assert_eq!(refusal(&[block, block]), wrong);
-    assert_eq!(refusal(&[block, envelope, envelope]), Some(RefusalCode::WrongRootsCount.code()));
+    let wrong_count = Some(RefusalCode::WrongRootsCount.code());
+    assert_eq!(refusal(&[envelope]), wrong_count, "the block is mandatory");
+    assert_eq!(refusal(&[block, other]), Some(RefusalCode::WrongSigningRoot.code()));
+    assert_eq!(refusal(&[block, block]), wrong_count);
+    assert_eq!(refusal(&[block, envelope, envelope]), wrong_count);
     // In any order it counts: it completes the quorum, and turns out to be bad.
     assert_eq!(refusal(&[envelope, block]), Some(RefusalCode::ReconstructSignature.code()));
 }
@@ -168,6 +168,7 @@ fn a_block_on_a_builders_bid_has_one_signature() {
         let duty::runner::FetchedData::SelfBuilt(mut block, _) = built else { panic!() };
         let ByPreset::Mainnet(ProposedBlock::Gloas(data)) = block.as_mut() else { panic!() };
         data.block.body.signed_execution_payload_bid.message.builder_index = 42;
+        data.block.body.signed_execution_payload_bid.message.fee_recipient = crate::world::FEE_RECIPIENT;
         data.payload_root = Root::ZERO;
         world.feed(place, Input::Fetched(Some(duty::runner::FetchedData::Block(block))));
     }

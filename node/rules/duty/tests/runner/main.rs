@@ -13,6 +13,7 @@ mod tag;
 mod aggregation_check;
 mod gloas;
 mod refusals;
+mod value_checks;
 mod world;
 
 use duty::runner::{DutySpec, PreviousDuty, Runner, Submission};

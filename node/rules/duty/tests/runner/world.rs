@@ -157,7 +157,11 @@ impl World {
             beacon_fork: recipe.beacon_fork,
             proposal_form: ProposalForm::Blinded,
             selection: Arc::new(Chosen(recipe.selected)),
-            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+            facts: ValueCheckContext {
+                current_epoch: Epoch(1),
+                highest_block: Some(Slot(40)),
+                fee_recipient: Some(FEE_RECIPIENT),
+            },
         };
         let setups: Vec<_> = operators.iter().map(|id| setup(*id)).collect();
         let nodes = setups.iter().zip(conducts).zip(shares).map(|((setup, conduct), shares)| Node {
@@ -413,6 +417,9 @@ fn plan_of(conduct: Conduct, plan: &DutySpec) -> DutySpec {
 fn signature_of(proposal: &AnySignedProposal) -> SignatureBytes {
     SignatureBytes::try_from(&proposal.as_ssz_bytes()[4..100]).unwrap()
 }
+
+/// Whom a builder's bid must pay.
+pub const FEE_RECIPIENT: types::Address = types::Address::repeat_byte(0xfe);
 
 /// A block whose payload this operator's beacon node built; every operator has another one.
 pub fn self_built(place: usize) -> FetchedData {

@@ -75,9 +75,12 @@ impl<P: Preset> BodyGloas<P> {
     pub fn check_lengths(&self) -> Result<(), TooLong> {
         let requests = &self.parent_execution_requests;
         let commitments = &self.signed_execution_payload_bid.message.blob_kzg_commitments;
+        let slashed = self.attester_slashings.iter().flat_map(|it| [&it.attestation_1, &it.attestation_2]);
+        let most_indices = slashed.map(|it| it.attesting_indices.len()).max().unwrap_or(0);
         let rows = [
             ("proposer slashings", self.proposer_slashings.len(), 16),
             ("attester slashings", self.attester_slashings.len(), 1),
+            ("attesting indices of a slashing", most_indices, 131_072),
             ("attestations", self.attestations.len(), 8),
             ("deposits", self.deposits.len(), 0),
             ("voluntary exits", self.voluntary_exits.len(), 16),

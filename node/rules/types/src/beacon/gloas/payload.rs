@@ -1,6 +1,7 @@
 //! The payload and the envelope in which it follows its block.
 
 use alloy_primitives::U256;
+use tree_hash::TreeHash;
 
 use crate::beacon::block::bytes::{LogsBloom, hex_bytes};
 use crate::beacon::block::operations::{ConsolidationRequest, DepositRequest, WithdrawalRequest};
@@ -157,9 +158,14 @@ impl ExecutionPayloadEnvelope {
     /// The blinded form, which has the same hash tree root.
     #[must_use]
     pub fn blinded(&self) -> BlindedEnvelope {
-        use tree_hash::TreeHash;
+        self.blinded_with(self.payload.tree_hash_root())
+    }
+
+    /// [`Self::blinded`] for a caller that has hashed the payload already.
+    #[must_use]
+    pub fn blinded_with(&self, payload_root: Root) -> BlindedEnvelope {
         BlindedEnvelope {
-            payload_root: self.payload.tree_hash_root(),
+            payload_root,
             execution_requests_root: self.execution_requests.tree_hash_root(),
             builder_index: self.builder_index,
             beacon_block_root: self.beacon_block_root,
