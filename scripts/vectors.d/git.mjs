@@ -104,16 +104,18 @@ async function writeAnswers(answers, files) {
 /**
  * Copies files of a commit into `out`.
  * @param {Pin} pin
- * @param {{ take: Record<string, string>, leave?: RegExp[] }} choice `take` has, for each path in `out`, the file or the folder (both
- *   ending in `/`) of the repository; of a folder, all is taken but what `leave` matches
+ * @param {{ take: Record<string, string>, only?: RegExp, leave?: RegExp[] }} choice `take` has, for each path in `out`, the file or the folder (both
+ *   ending in `/`) of the repository; of a folder, what `only` matches is taken, or else all, but not what `leave` matches
  * @param {{ from: string, work: string, out: string }} places
  */
-export async function copyFiles(pin, { take, leave = [] }, places) {
+export async function copyFiles(pin, { take, only, leave = [] }, places) {
+  /** @param {string} file */
+  const isWanted = (file) => (only?.test(file) ?? true) && !leave.some((pattern) => pattern.test(file));
   const folder = await open(pin, places);
   const listing = await git(folder, ["ls-tree", "-r", "-z", "--full-tree", pin.commit]);
   const blobs = [...listing.matchAll(/\d+ blob (\w+)\t([^\0]+)\0/g)].map(([, id, file]) => ({ id, file }));
   const chosen = Object.entries(take).flatMap(([to, source]) => {
-    const found = blobs.filter(({ file }) => (source.endsWith("/") ? file.startsWith(source) && !leave.some((pattern) => pattern.test(file)) : file === source));
+    const found = blobs.filter(({ file }) => (source.endsWith("/") ? file.startsWith(source) && isWanted(file) : file === source));
     if (found.length === 0) throw new Error(`commit ${pin.commit} of ${pin.repository} has no ${source}. Correct the path or the commit in scripts/vectors.d/sets.mjs.`);
     return found.map(({ id, file }) => ({ id, file, target: path.join(places.out, to, file.slice(source.length)) }));
   });

@@ -33,6 +33,12 @@ export const copied = (pin, choice) => ({ origin: originOf(pin), make: (context)
 
 const BOOLE = { repository: "ssvlabs/ssv-spec", commit: "5d11f26bc776d208cf33ad8a0e4ee4973e991568" };
 const ALAN = { repository: "ssvlabs/ssv-spec", commit: "7e44a13fda20680e0e53dd1610eaf2f3d4d26caf" };
+/** Made from ssv-spec's commit c5b28836f. */
+const GLOAS = { repository: "ssvlabs/spec-tests", commit: "1b108b6372f06a942cb8200e0879221d49cdd2d8" };
+/** Made from ssv-spec's pull request 677. */
+const OTHER_INSTANCE = { repository: "ssvlabs/spec-tests", commit: "3227a5103a1cc59a83416d51ae7f8b8db6f6e258" };
+/** v1.3.0 */
+const DKG_SPEC = { repository: "ssvlabs/dkg-spec", commit: "51ce35e83cb46f462c6cc2f25bb63b05361e38c0" };
 /** v5.3.0 */
 const INTERCHANGE = { repository: "eth-clients/slashing-protection-interchange-tests", commit: "bb7900688eecd287d8723154faac6addb5e63336" };
 /** v1.2.0 */
@@ -40,8 +46,15 @@ const KEYS = { repository: "ssvlabs/ssv-keys", commit: "e370c8795324859ef894d1b6
 /** v3.1.0 */
 const DKG = { repository: "ssvlabs/ssv-dkg", commit: "653210cbfddeaf05ff514e084c5a1ab18469b7d1" };
 
-const SPEC_FOLDERS = ["qbft", "ssv", "types"].flatMap((suite) => [`${suite}/spectest/generate/tests/`, `${suite}/spectest/generate/state_comparison/`]);
-const SPEC_TESTS = Object.fromEntries(SPEC_FOLDERS.map((folder) => [folder, folder]));
+/** @param {string[]} paths */
+const atTheirPaths = (paths) => Object.fromEntries(paths.map((one) => [one, one]));
+/** @param {string} suite */
+const testsAndStates = (suite) => [`${suite}/tests/`, `${suite}/state_comparison/`];
+
+const SPEC_TESTS = atTheirPaths(["qbft", "ssv", "types"].flatMap((suite) => testsAndStates(`${suite}/spectest/generate`)));
+const GLOAS_TESTS = atTheirPaths(["qbft/", "ssv/", "types/", "p2p/", "LICENSE"]);
+/** What that pull request adds. */
+const OF_ANOTHER_INSTANCE = /different.(domain|duty.executor|identifier|msg.id|qbft.identifier)\.json$/;
 
 /** Files of 4 MiB and more. node/tools/conformance/src/exceptions.rs says which of them are rebuilt and which are not run. */
 const TOO_LARGE = [
@@ -102,6 +115,11 @@ export const SETS = [
     sha256: "f500d0abb4fce7d4b7af6b3d4b4520c69ad53f9ed6c127f7b4074afbd7a6faf1",
   },
   {
+    name: "share-proofs",
+    ...copied(DKG_SPEC, { take: { "share-proofs/vectors.json": "testing/fixtures/vectors.json" } }),
+    sha256: "7abdd68dcf271a1f59f8fe02e526d9b39b13e7c456f140f89fa20ff5ae606220",
+  },
+  {
     name: "gloas",
     origin: "made with the executable consensus specification",
     needs: findPython,
@@ -127,5 +145,19 @@ export const SETS = [
     needs: needsXz,
     archive: "ssv-spec-alan.tar.xz",
     sha256: "90434b5dd4ea3ec7830ea21656b7db7980292d5329aab9a1ee2d5f12a5c458d9",
+  },
+  {
+    name: "ssv-spec-gloas",
+    ...copied(GLOAS, { take: GLOAS_TESTS }),
+    needs: needsXz,
+    archive: "ssv-spec-gloas.tar.xz",
+    sha256: "0329f06b2f238255c70e32eb17303e3b65bf7c28faa0f1341159ed7d30b863fb",
+  },
+  {
+    name: "ssv-spec-other-instance",
+    ...copied(OTHER_INSTANCE, { take: atTheirPaths(testsAndStates("qbft")), only: OF_ANOTHER_INSTANCE }),
+    needs: needsXz,
+    archive: "ssv-spec-other-instance.tar.xz",
+    sha256: "ab6410c86b2e105d68148a4a1ef8c40660d9c6c26a4d9f908f57d1854be1f93e",
   },
 ];

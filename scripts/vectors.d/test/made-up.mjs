@@ -7,8 +7,8 @@ function wait() {
   return new Promise((resolve) => setTimeout(resolve, 300_000));
 }
 
-const sets = JSON.parse(process.env.SETS).map(({ pin, take, leave = [], waits, ...set }) => ({
-  ...copied(pin, { take, leave: leave.map((pattern) => new RegExp(pattern)) }),
+const sets = JSON.parse(process.env.SETS).map(({ pin, take, only, leave = [], waits, ...set }) => ({
+  ...copied(pin, { take, only: only && new RegExp(only), leave: leave.map((pattern) => new RegExp(pattern)) }),
   ...(waits && { make: wait }),
   ...set,
 }));

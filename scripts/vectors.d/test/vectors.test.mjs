@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { waitFor } from "../../devnet.d/lib/wait.mjs";
 import { PUBLIC, placeOf } from "../git.mjs";
 import { findPython } from "../gloas.mjs";
+import { SETS } from "../sets.mjs";
 import { shareKeys } from "../share-keys.mjs";
 
 const PROGRAM = fileURLToPath(new URL("made-up.mjs", import.meta.url));
@@ -82,6 +83,12 @@ describe("scripts/vectors", { concurrency: 4 }, () => {
     assert.deepEqual([w.read("new.json"), w.read("old/a b.json")], ["later", FILES["a b.json"]]);
   });
 
+  test("a set can be a few files of a folder", async (t) => {
+    const w = world(t);
+    await w.succeeds([w.set("few", { only: "empty", sha256: sha256(`${sha256("")}  few/empty.json\n`) })]);
+    assert.deepEqual(readdirSync(path.join(w.dir, "few")), ["empty.json"]);
+  });
+
   test("a damaged folder is made anew, here from a local copy; a failure leaves the folder as it was", async (t) => {
     const w = world(t);
     await w.succeeds([w.set("one")], "--from", w.mirror);
@@ -146,6 +153,12 @@ describe("scripts/vectors", { concurrency: 4 }, () => {
       assert.deepEqual(readdirSync(w.clone), [".vectors"]);
     });
   }
+});
+
+test("every set that the conformance program lists is fetched", () => {
+  const lists = readdirSync(new URL("../../../node/tools/conformance/published", import.meta.url));
+  const listed = lists.map((file) => path.basename(file, ".txt"));
+  assert.deepEqual(listed.filter((list) => !SETS.some(({ name }) => name === list)), []);
 });
 
 test("where a repository is", () => {

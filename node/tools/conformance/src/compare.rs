@@ -19,6 +19,17 @@ pub(crate) fn check_root(what: &str, got: Root, expected: &Hex) -> Result<()> {
     Ok(())
 }
 
+/// Joins the failures of several comparisons, so that one which differs on purpose hides no other.
+pub(crate) fn all(results: impl IntoIterator<Item = Result<()>>) -> Result<()> {
+    let failures: Vec<String> =
+        results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")).collect();
+    ensure!(failures.is_empty(), "{}", failures.join(AND));
+    Ok(())
+}
+
+/// What stands between the failures of one test.
+pub(crate) const AND: &str = " AND ";
+
 /// The first place where the two differ, or `None`.
 ///
 /// What Go leaves out, writes as `null`, or as an empty list, text or map means the same; the order of the fields of an

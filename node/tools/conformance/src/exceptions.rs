@@ -1,11 +1,14 @@
 //! Every deviation from "the vector as published decides", each with its reason. The only place that names tests.
+//! The tests whose result differs on purpose are in [`differences`].
 //!
 //! Three more kinds of deviation need no names. The hash of a controller is recorded per run and compared where it is not
 //! stale; the state file decides in any case. The hash of a runner is compared nowhere: the reference's own harness replaces it by the
 //! state file, and 188 of the 192 that are recorded are left from older references. Files of sizes that the archives lack are rebuilt
 //! (`data_types::rebuilt`).
 
-use types::SsvFork;
+pub mod differences;
+
+use crate::suite::Edition;
 
 /// Controller tests whose recorded hashes do not hold. The reference's own harness replaces them by the state files.
 const STALE_HASHES: &[(&str, &str)] = &[
@@ -40,20 +43,20 @@ const LEFT_OUT_IN_ALAN: &[(&str, &str, &str, &str)] = &[(
 
 /// The parts of a test's state that are not compared.
 pub fn left_out<'a>(
-    fork: SsvFork,
+    edition: Edition,
     outer: Option<&'a str>,
     test: &'a str,
 ) -> impl Iterator<Item = &'static str> + 'a {
     let file = outer.unwrap_or_default();
-    let of_fork: &[_] = match fork {
-        SsvFork::Alan => LEFT_OUT_IN_ALAN,
-        SsvFork::Boole => &[],
+    let of_edition: &[_] = match edition {
+        Edition::Alan => LEFT_OUT_IN_ALAN,
+        Edition::Boole | Edition::Gloas => &[],
     };
-    let rows = LEFT_OUT.iter().chain(of_fork);
+    let rows = LEFT_OUT.iter().chain(of_edition);
     rows.filter(move |row| row.0 == file && test.starts_with(row.1)).map(|(_, _, part, _)| *part)
 }
 
-/// Alan's stub of the beacon node says that position n of the sync committee is in subcommittee n. The machine is told a
+/// The stub of the beacon node of Alan and Gloas says that position n of the sync committee is in subcommittee n. The machine is told a
 /// position that is there.
 pub const ALAN_POSITIONS: u64 = 128;
 
@@ -70,20 +73,20 @@ pub fn stale_state(outer: Option<&str>) -> bool {
 }
 
 /// Vectors that the published archives lack, because they are too large. Those of `maxmsgsize` are rebuilt instead.
-const LACKING: &[(SsvFork, &str)] = &[
-    (SsvFork::Boole, "committee.MultiCommitteeSpecTest_aggregator_committee_runner_max_validators"),
-    (SsvFork::Boole, "committee.MultiCommitteeSpecTest_failed_than_successful_duties"),
-    (SsvFork::Boole, "committee.MultiCommitteeSpecTest_sequenced_happy_flow_duties"),
-    (SsvFork::Boole, "committee.MultiCommitteeSpecTest_shuffled_happy_flow_duties_with_same_validators"),
-    (SsvFork::Alan, "committee.MultiCommitteeSpecTest_failed_than_successful_duties"),
-    (SsvFork::Alan, "committee.MultiCommitteeSpecTest_sequenced_happy_flow_duties"),
-    (SsvFork::Alan, "committee.MultiCommitteeSpecTest_shuffled_happy_flow_duties_with_same_validators"),
+const LACKING: &[(Edition, &str)] = &[
+    (Edition::Boole, "committee.MultiCommitteeSpecTest_aggregator_committee_runner_max_validators"),
+    (Edition::Boole, "committee.MultiCommitteeSpecTest_failed_than_successful_duties"),
+    (Edition::Boole, "committee.MultiCommitteeSpecTest_sequenced_happy_flow_duties"),
+    (Edition::Boole, "committee.MultiCommitteeSpecTest_shuffled_happy_flow_duties_with_same_validators"),
+    (Edition::Alan, "committee.MultiCommitteeSpecTest_failed_than_successful_duties"),
+    (Edition::Alan, "committee.MultiCommitteeSpecTest_sequenced_happy_flow_duties"),
+    (Edition::Alan, "committee.MultiCommitteeSpecTest_shuffled_happy_flow_duties_with_same_validators"),
 ];
 
 /// Why a vector of [`lacking`] is not run.
 pub const TOO_LARGE: &str = "the published archive lacks it";
 
-/// The vectors that the archive of a fork lacks.
-pub fn lacking(fork: SsvFork) -> impl Iterator<Item = &'static str> {
-    LACKING.iter().filter(move |(of, _)| *of == fork).map(|(_, name)| *name)
+/// The vectors that the archive of an edition lacks.
+pub fn lacking(edition: Edition) -> impl Iterator<Item = &'static str> {
+    LACKING.iter().filter(move |(of, _)| *of == edition).map(|(_, name)| *name)
 }

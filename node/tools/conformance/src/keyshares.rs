@@ -98,6 +98,7 @@ const fn reason(error: &VerifyError) -> Option<Reason> {
         | VerifyError::Length { .. }
         | VerifyError::Signature { .. }
         | VerifyError::ShareKey(_)
-        | VerifyError::OtherKey => None,
+        | VerifyError::OtherKey
+        | VerifyError::Skipped(_) => None,
     }
 }

@@ -14,6 +14,7 @@ pub mod data_types;
 pub mod duties;
 pub mod exceptions;
 pub mod gloas;
+pub mod gossip;
 pub mod interchange;
 pub mod json;
 pub mod keys;
@@ -24,6 +25,7 @@ pub mod qbft;
 pub mod refused;
 pub mod report;
 pub mod runners;
+pub mod share_proofs;
 pub mod source;
 pub mod suite;
 
@@ -37,7 +39,7 @@ use source::Files;
 use suite::{ARCHIVES, Archive, Suite};
 
 /// The suites that are run, in this order.
-pub const SUITES: [&Suite; 3] = [&qbft::SUITE, &data_types::SUITE, &runners::SUITE];
+pub const SUITES: [&Suite; 4] = [&qbft::SUITE, &data_types::SUITE, &runners::SUITE, &gossip::SUITE];
 
 /// Loads the archives below `root`. The names of absent ones come second.
 ///
@@ -46,12 +48,12 @@ pub const SUITES: [&Suite; 3] = [&qbft::SUITE, &data_types::SUITE, &runners::SUI
 pub fn load(root: &Path) -> Result<(Vec<Archive>, Vec<String>)> {
     let mut archives = Vec::new();
     let mut absent = Vec::new();
-    for (name, fork) in ARCHIVES {
+    for (name, edition) in ARCHIVES {
         match Files::load(root, name, keep)? {
             Some(files) => {
                 let keys = TestKeys::load(root, &files, &format!("{}/tests/", qbft::SUITE.folder))?;
                 let blocks = data_types::blocks(&files);
-                archives.push(Archive { name, fork, files, keys, blocks });
+                archives.push(Archive { name, edition, files, keys, blocks });
             }
             None => absent.push(format!("{}/{name}.tar.xz", root.display())),
         }
@@ -87,11 +89,12 @@ pub fn run_some(root: &Path, wanted: impl Fn(&str) -> bool) -> Result<Report> {
         for suite in SUITES {
             report.families.extend(suite.run_some(archive, &wanted));
         }
-        report.families.extend(data_types::rebuilt(archive.name, archive.fork));
+        report.families.extend(data_types::rebuilt(archive.name, archive.edition));
     }
     let folders = [
         (interchange::FOLDER, interchange::family(root, &wanted)?),
         (keyshares::FOLDER, keyshares::family(root, &wanted)?),
+        (share_proofs::FOLDER, share_proofs::family(root, &wanted)?),
         (ceremonies::FOLDER, ceremonies::family(root, &wanted)?),
     ];
     match gloas::families(root, &wanted)? {

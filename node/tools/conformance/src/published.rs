@@ -1,9 +1,12 @@
 //! What was published, by name, so that what is missing can be named. One list for each archive and folder of vectors; those that
 //! the archives themselves lack are in [`crate::exceptions`].
 
-const LISTS: [(&str, &str); 6] = [
+const LISTS: [(&str, &str); 9] = [
     ("ssv-spec", include_str!("../published/ssv-spec.txt")),
     ("ssv-spec-alan", include_str!("../published/ssv-spec-alan.txt")),
+    ("ssv-spec-gloas", include_str!("../published/ssv-spec-gloas.txt")),
+    ("ssv-spec-other-instance", include_str!("../published/ssv-spec-other-instance.txt")),
+    ("share-proofs", include_str!("../published/share-proofs.txt")),
     ("slashing-interchange", include_str!("../published/slashing-interchange.txt")),
     ("keyshares", include_str!("../published/keyshares.txt")),
     ("ceremonies", include_str!("../published/ceremonies.txt")),
@@ -28,7 +31,7 @@ mod tests {
     #[test]
     fn every_list_is_as_long_as_what_was_published() {
         let counts = LISTS.map(|(name, _)| names(name).count());
-        assert_eq!(counts, [203 + 111 + 172, 199 + 103 + 154, 38, 19, 23, 4]);
+        assert_eq!(counts, [203 + 111 + 172, 199 + 103 + 154, 217 + 241 + 106 + 22, 24, 1, 38, 19, 23, 4]);
     }
 
     #[test]

@@ -10,6 +10,8 @@ pub enum Outcome {
     Passed,
     /// Something differs; the text says what and where.
     Failed(String),
+    /// It differs on purpose, in exactly the way that is on record, and is not counted as passed; the text says why.
+    Differs(&'static str),
     /// Not run, and not counted as passed; the text says why.
     NotRun(String),
 }
@@ -32,6 +34,8 @@ pub struct Family {
     pub passed: usize,
     /// Name and difference of each vector that failed.
     pub failed: Vec<(String, String)>,
+    /// Name and reason of each vector that differs on purpose.
+    pub differing: Vec<(String, String)>,
     /// Name and reason of each vector that was not run.
     pub not_run: Vec<(String, String)>,
     /// How many vectors the archive has.
@@ -44,19 +48,15 @@ impl Family {
     /// An empty family.
     #[must_use]
     pub fn new(name: impl Into<String>) -> Self {
-        let (failed, not_run, absent) = (Vec::new(), Vec::new(), Vec::new());
-        Self { name: name.into(), passed: 0, failed, not_run, found: 0, absent }
-    }
-
-    /// One line for each reason, with the names.
-    fn fmt_not_run(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reasons: BTreeSet<&str> = self.not_run.iter().map(|(_, reason)| reason.as_str()).collect();
-        for reason in reasons {
-            let of_reason = self.not_run.iter().filter(|(_, other)| other == reason);
-            let names: Vec<&str> = of_reason.map(|(name, _)| name.as_str()).collect();
-            writeln!(f, "    {} not run: {reason}: {}", names.len(), names.join(", "))?;
+        Self {
+            name: name.into(),
+            passed: 0,
+            failed: Vec::new(),
+            differing: Vec::new(),
+            not_run: Vec::new(),
+            found: 0,
+            absent: Vec::new(),
         }
-        Ok(())
     }
 
     /// Counts one vector.
@@ -64,9 +64,21 @@ impl Family {
         match outcome {
             Outcome::Passed => self.passed += 1,
             Outcome::Failed(difference) => self.failed.push((name.to_owned(), difference)),
+            Outcome::Differs(reason) => self.differing.push((name.to_owned(), reason.to_owned())),
             Outcome::NotRun(reason) => self.not_run.push((name.to_owned(), reason)),
         }
     }
+}
+
+/// One line for each reason, with the names.
+fn fmt_by_reason(f: &mut fmt::Formatter<'_>, what: &str, vectors: &[(String, String)]) -> fmt::Result {
+    let reasons: BTreeSet<&str> = vectors.iter().map(|(_, reason)| reason.as_str()).collect();
+    for reason in reasons {
+        let of_reason = vectors.iter().filter(|(_, other)| other == reason);
+        let names: Vec<&str> = of_reason.map(|(name, _)| name.as_str()).collect();
+        writeln!(f, "    {} {what}: {reason}: {}", names.len(), names.join(", "))?;
+    }
+    Ok(())
 }
 
 impl fmt::Display for Family {
@@ -77,7 +89,8 @@ impl fmt::Display for Family {
             write!(f, ", {} ABSENT", self.absent.len())?;
         }
         writeln!(f)?;
-        self.fmt_not_run(f)?;
+        fmt_by_reason(f, "differ on purpose", &self.differing)?;
+        fmt_by_reason(f, "not run", &self.not_run)?;
         for name in &self.absent {
             writeln!(f, "    ABSENT {name}")?;
         }
@@ -125,6 +138,8 @@ impl fmt::Display for Report {
         for archive in &self.absent {
             writeln!(f, "ABSENT {archive}")?;
         }
+        let differing: usize = self.families.iter().map(|family| family.differing.len()).sum();
+        writeln!(f, "{differing} differ on purpose")?;
         writeln!(f, "{} not run", self.families.iter().map(|family| family.not_run.len()).sum::<usize>())?;
         write!(f, "{} passed, {} failed", self.passed(), self.failed())
     }

@@ -68,7 +68,7 @@ impl Files {
                 self.read_folder(root, &path, keep)?;
             } else {
                 let name = path.strip_prefix(root)?.to_string_lossy().into_owned();
-                self.insert(name, keep, || Ok(File::open(&path)?))?;
+                self.insert(&name, keep, || Ok(File::open(&path)?))?;
             }
         }
         Ok(())
@@ -89,7 +89,7 @@ impl Files {
             let entry = entry?;
             let path = entry.path()?.to_string_lossy().into_owned();
             if entry.header().entry_type().is_file() {
-                files.insert(path, &keep, || Ok(entry))?;
+                files.insert(&path, &keep, || Ok(entry))?;
             }
         }
         // tar stops at its end mark; what follows is padding that xz still has to write.
@@ -100,10 +100,12 @@ impl Files {
 
     fn insert<R: Read>(
         &mut self,
-        path: String,
+        path: &str,
         keep: &impl Fn(&str) -> bool,
         open: impl FnOnce() -> Result<R>,
     ) -> Result<()> {
+        // The older archives have their files where the generators wrote them.
+        let path = path.replacen("/spectest/generate/", "/", 1);
         if !keep(&path) {
             return Ok(());
         }

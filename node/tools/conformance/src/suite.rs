@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use serde::de::DeserializeOwned;
 use types::{BeaconFork, SsvFork};
 
-use crate::exceptions;
+use crate::exceptions::{self, differences};
 use crate::keys::TestKeys;
 use crate::published;
 use crate::report::{Family, Outcome};
@@ -17,7 +17,7 @@ pub struct Archive {
     /// Its file name without `.tar.xz`.
     pub name: &'static str,
     /// The version of the protocol it belongs to.
-    pub fork: SsvFork,
+    pub edition: Edition,
     /// The files that were asked for.
     pub files: Files,
     /// The keys its tests sign with.
@@ -26,8 +26,35 @@ pub struct Archive {
     pub blocks: BTreeMap<BeaconFork, Vec<u8>>,
 }
 
-/// The archives, and the fork each belongs to.
-pub const ARCHIVES: [(&str, SsvFork); 2] = [("ssv-spec", SsvFork::Boole), ("ssv-spec-alan", SsvFork::Alan)];
+/// The versions of ssv-spec, which differ in their rules, their stubs and the numbers of their errors.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Edition {
+    /// SSV's fork Boole, on the beacon chain before Gloas.
+    Boole,
+    /// SSV's fork Alan, on the beacon chain before Gloas.
+    Alan,
+    /// Alan, with every slot in Gloas.
+    Gloas,
+}
+
+impl Edition {
+    /// Its fork of SSV.
+    #[must_use]
+    pub const fn fork(self) -> SsvFork {
+        match self {
+            Self::Boole => SsvFork::Boole,
+            Self::Alan | Self::Gloas => SsvFork::Alan,
+        }
+    }
+}
+
+/// The archives, and the edition each belongs to.
+pub const ARCHIVES: [(&str, Edition); 4] = [
+    ("ssv-spec", Edition::Boole),
+    ("ssv-spec-alan", Edition::Alan),
+    ("ssv-spec-gloas", Edition::Gloas),
+    ("ssv-spec-other-instance", Edition::Gloas),
+];
 
 /// One kind of vector: the start of its file names, and what runs it.
 pub struct Kind {
@@ -116,7 +143,7 @@ impl Suite {
     /// Runs the vectors that `wanted` picks by their path.
     #[must_use]
     pub fn run_some(&self, archive: &Archive, wanted: impl Fn(&str) -> bool) -> Vec<Family> {
-        let name = |prefix: &str| format!("{} {} {prefix}", archive.name, self.short_name());
+        let name = |prefix: &str| format!("{} {} {prefix}", archive.name, self.folder);
         let mut families: Vec<Family> =
             self.kinds.iter().map(|kind| Family::new(name(kind.prefix))).collect();
         let mut unknown = Family::new(name("of a kind that nothing runs"));
@@ -130,7 +157,7 @@ impl Suite {
                 }
             }
         }
-        for name in exceptions::lacking(archive.fork) {
+        for name in exceptions::lacking(archive.edition) {
             let path = format!("{}{name}.json", self.tests());
             let family = self.kind_of(&path).and_then(|at| families.get_mut(at));
             if let Some(family) = family.filter(|_| archive.files.get(&path).is_none()) {
@@ -157,13 +184,22 @@ impl Suite {
         outcomes.sort_by_key(|outcome| match outcome {
             Outcome::Failed(_) => 0,
             Outcome::NotRun(_) => 1,
-            Outcome::Passed => 2,
+            Outcome::Differs(_) => 2,
+            Outcome::Passed => 3,
         });
         outcomes.into_iter().next().unwrap_or_else(|| Outcome::Failed("there is no test in it".to_owned()))
     }
 
-    /// Runs the tests of one vector.
+    /// Runs the tests of one vector, and tells the differences that are meant from the others.
     fn run_each(&self, archive: &Archive, path: &str) -> Tests {
+        let judged = |(name, outcome): (String, Outcome)| {
+            let outcome = differences::judge(archive.edition, &name, outcome);
+            (name, outcome)
+        };
+        self.run_as_published(archive, path).into_iter().map(judged).collect()
+    }
+
+    fn run_as_published(&self, archive: &Archive, path: &str) -> Tests {
         let name = file_name(path);
         let one = |outcome| vec![(name.to_owned(), outcome)];
         let Some(kind) = self.kind_of(path).and_then(|at| self.kinds.get(at)) else {
@@ -189,10 +225,6 @@ impl Suite {
     #[must_use]
     pub fn tests(&self) -> String {
         format!("{}/tests/", self.folder)
-    }
-
-    fn short_name(&self) -> &str {
-        self.folder.split('/').next().unwrap_or(self.folder)
     }
 
     fn kind_of(&self, path: &str) -> Option<usize> {

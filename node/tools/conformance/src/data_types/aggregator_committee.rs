@@ -75,5 +75,5 @@ impl DataJson {
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let refusal = test.agg_comm_consensus_data.decode()?.validate().err();
-    codes::check_code(vector.archive.fork, test.expected_error_code, refusal)
+    codes::check_code(vector.archive.edition, test.expected_error_code, refusal)
 }

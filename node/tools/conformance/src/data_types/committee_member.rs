@@ -23,7 +23,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let member = test.committee_member.decode()?;
     let message = test.message.require()?;
-    codes::check_code(vector.archive.fork, test.expected_error_code, message.validate().err())?;
+    codes::check_code(vector.archive.edition, test.expected_error_code, message.validate().err())?;
     let signers: BTreeSet<_> = message.operator_ids.iter().collect();
     let quorum = member.thresholds().has_quorum(signers.len());
     ensure!(

@@ -15,7 +15,7 @@ struct Test {
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
-    let runner = BeaconRole::from_number(test.beacon_role).runner(vector.archive.fork);
+    let runner = BeaconRole::from_number(test.beacon_role).runner(vector.archive.edition.fork());
     ensure!(
         runner == RunnerRole::from_number(test.runner_role),
         "expected {}, got {runner:?}",

@@ -1,4 +1,4 @@
-//! The types suite: 111 vectors of Boole, 103 of Alan.
+//! The types suite: 111 vectors of Boole, 103 of Alan, 106 of Gloas.
 //!
 //! Its state files repeat the tests; only the one of message ids says more.
 
@@ -16,14 +16,25 @@ mod rebuilt;
 mod signed;
 mod size;
 
+use types::Mainnet;
+use types::beacon::block::contents::SignedBeaconBlock;
+use types::beacon::gloas::bid::SignedExecutionPayloadBid;
+use types::beacon::gloas::body::BodyGloas;
+use types::beacon::gloas::payload::BlindedEnvelope;
+use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
+use types::beacon::gloas::preferences::{
+    BuilderRequestAuth, ProposerPreferences, SignedBuilderRequestAuth, SignedProposerPreferences,
+};
+
 use crate::suite::{Run, Suite, kind};
+use encoding::with_root;
 
 pub use consensus_data::blocks;
 pub use rebuilt::families as rebuilt;
 
 /// What runs the vectors of the types.
 pub const SUITE: Suite = Suite {
-    folder: "types/spectest/generate",
+    folder: "types",
     states: true,
     kinds: &[
         kind("maxmsgsize.StructureSizeTest", Run::With(size::run)),
@@ -50,5 +61,14 @@ pub const SUITE: Suite = Suite {
         kind("share.EncodingTest", Run::With(encoding::share)),
         kind("signedssvmsg.EncodingTest", Run::With(encoding::signed)),
         kind("ssvmsg.EncodingTest", Run::With(encoding::ssv_message)),
+        kind("blindedexecutionpayloadenvelope.EncodingTest", Run::With(with_root::<BlindedEnvelope>)),
+        kind("builderrequestauth.EncodingTest", Run::With(with_root::<BuilderRequestAuth>)),
+        kind("payloadattestationdata.EncodingTest", Run::With(with_root::<PayloadAttestationData>)),
+        kind("payloadattestationmessage.EncodingTest", Run::With(with_root::<PayloadAttestationMessage>)),
+        kind("proposerpreferences.EncodingTest", Run::With(with_root::<ProposerPreferences>)),
+        kind("signedbeaconblock.EncodingTest", Run::With(with_root::<SignedBeaconBlock<BodyGloas<Mainnet>>>)),
+        kind("signedbuilderrequestauth.EncodingTest", Run::With(with_root::<SignedBuilderRequestAuth>)),
+        kind("signedexecutionpayloadbid.EncodingTest", Run::With(with_root::<SignedExecutionPayloadBid>)),
+        kind("signedproposerpreferences.EncodingTest", Run::With(with_root::<SignedProposerPreferences>)),
     ],
 };

@@ -26,5 +26,5 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     for message in &test.messages {
         last = message.decode()?.validate().err().or(last);
     }
-    codes::check_code(vector.archive.fork, test.expected_error_code, last)
+    codes::check_code(vector.archive.edition, test.expected_error_code, last)
 }

@@ -14,6 +14,7 @@ use crate::suite::Vector;
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Test {
+    #[serde(default)]
     blinded: bool,
     data_cd: Base64,
     data_blk: Base64,
@@ -26,16 +27,24 @@ fn consensus_data(bytes: &[u8]) -> Result<ProposerConsensusData> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|error| anyhow!("does not decode: {error:?}"))
 }
 
+/// From Gloas on a proposal is more than its block.
+fn bare_bytes(proposal: &AnyProposedBlock) -> Vec<u8> {
+    if let AnyProposedBlock::Mainnet(ProposedBlock::Gloas(data)) = proposal {
+        return data.block.as_ssz_bytes();
+    }
+    proposal.as_ssz_bytes()
+}
+
 /// What is refused has no block, and then no roots are stated.
 pub(super) fn block(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
     let data = consensus_data(test.data_cd.bytes())?;
     let block = data.block(PresetName::Mainnet);
-    codes::check_code(vector.archive.fork, test.expected_error_code, block.as_ref().err().copied())?;
+    codes::check_code(vector.archive.edition, test.expected_error_code, block.as_ref().err().copied())?;
     let Ok(block) = block else { return Ok(()) };
     ensure!(block.is_blinded() == test.blinded, "blinded: {}", block.is_blinded());
     check_root("block root", block.block_root(), &test.expected_blk_root)?;
-    ensure!(block.as_ssz_bytes() == test.data_blk.bytes(), "the block encodes to other bytes");
+    ensure!(bare_bytes(&block) == test.data_blk.bytes(), "the block encodes to other bytes");
     check_root("data root", data.tree_hash_root(), &test.expected_cd_root)?;
     ensure!(data.as_ssz_bytes() == test.data_cd.bytes(), "the data encode to other bytes");
     Ok(())
@@ -52,7 +61,7 @@ struct WithdrawalsTest {
 pub(super) fn withdrawals(vector: &Vector<'_>) -> Result<()> {
     let test: WithdrawalsTest = vector.parse()?;
     let block = consensus_data(test.data.bytes())?.block(PresetName::Mainnet);
-    codes::check_code(vector.archive.fork, test.expected_error_code, block.as_ref().err().copied())?;
+    codes::check_code(vector.archive.edition, test.expected_error_code, block.as_ref().err().copied())?;
     let AnyProposedBlock::Mainnet(ProposedBlock::Capella(block)) = block.context("no block")? else {
         bail!("not a full block of Capella");
     };

@@ -11,10 +11,15 @@ use types::{
 
 use super::size::Measured;
 use crate::report::Family;
+use crate::suite::Edition;
 
-/// Builds and measures them for a fork.
+/// Builds and measures them for an edition. The archive of Gloas has them all.
 #[must_use]
-pub fn families(archive: &str, fork: SsvFork) -> Vec<Family> {
+pub fn families(archive: &str, edition: Edition) -> Vec<Family> {
+    if edition == Edition::Gloas {
+        return Vec::new();
+    }
+    let fork = edition.fork();
     let mut family = Family::new(format!("{archive} types maxmsgsize, rebuilt"));
     let mut record = |name: &str, result: Result<()>| {
         family.found += 1;

@@ -25,14 +25,14 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
         // Our type cannot be without a message inside: such bytes do not decode, and the reference's code is given for that.
         let Some(message) = message.decode()? else {
             codes::check_code(
-                vector.archive.fork,
+                vector.archive.edition,
                 test.expected_error_code,
                 Some(RefusalCode::NilSsvMessage),
             )?;
             continue;
         };
         let refusal = message.validate().err();
-        codes::check_code(vector.archive.fork, test.expected_error_code, refusal)?;
+        codes::check_code(vector.archive.edition, test.expected_error_code, refusal)?;
         for (index, pem) in test.keys.iter().enumerate() {
             let key = OperatorPublicKey::from_pem(std::str::from_utf8(pem.bytes())?)?;
             let signature = message.signatures.get(index).context("fewer signatures than keys")?;

@@ -3,15 +3,17 @@
 //! The contents are dummies (equal signers, bits without an end), so nothing is validated. The keys of the object say what it is.
 
 use anyhow::{Context, Result, bail, ensure};
+use duty::AnyBeaconVote;
 use serde::Deserialize;
 use serde_json::Value;
 use ssz::{BitList, BitVector};
 use types::beacon::{Attestation, AttestationData, AttestationElectra};
 use types::{
-    BeaconVote, ByteList, Checkpoint, Encode, List, Mainnet, PartialSignatureMessages, Root, SignatureBytes,
-    SsvFork, SsvMessage, Wire,
+    BeaconVote, ByteList, Checkpoint, CommitteeIndex, Encode, List, Mainnet, PartialSignatureMessages, Root,
+    SignatureBytes, SsvFork, SsvMessage, Wire,
 };
 
+use super::consensus_data::DataJson;
 use crate::bundle::{BundleJson, EntryJson};
 use crate::json::Hex;
 use crate::model::{MessageJson, SignedJson, SsvMessageJson};
@@ -67,7 +69,7 @@ impl Measured {
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
-    measure(test.object, vector.archive.fork)?.check(test.expected_encoded_length, test.is_max_size)
+    measure(test.object, vector.archive.edition.fork())?.check(test.expected_encoded_length, test.is_max_size)
 }
 
 fn measure(object: Value, fork: SsvFork) -> Result<Measured> {
@@ -102,7 +104,11 @@ fn measure(object: Value, fork: SsvFork) -> Result<Measured> {
             .items("PrepareJustification", &message.prepare_justification));
     }
     if has(&["BlockRoot", "Source", "Target"]) {
-        return Ok(Measured::new(&serde_json::from_value::<VoteJson>(object)?.decode()?));
+        return Ok(serde_json::from_value::<VoteJson>(object)?.measure());
+    }
+    if has(&["Duty", "Version", "DataSSZ"]) {
+        let data = serde_json::from_value::<DataJson>(object)?.decode()?;
+        return Ok(Measured::new(&data).bytes("DataSSZ", &data.data_ssz));
     }
     if has(&["aggregation_bits", "data", "signature"]) {
         return measure_attestation(&object);
@@ -116,11 +122,14 @@ struct VoteJson {
     block_root: Root,
     source: Checkpoint,
     target: Checkpoint,
+    attestation_data_index: Option<CommitteeIndex>,
 }
 
 impl VoteJson {
-    fn decode(self) -> Result<BeaconVote> {
-        Ok(BeaconVote { block_root: self.block_root, source: self.source, target: self.target })
+    fn measure(self) -> Measured {
+        let beacon = BeaconVote { block_root: self.block_root, source: self.source, target: self.target };
+        let vote = AnyBeaconVote { beacon, index: self.attestation_data_index };
+        Measured { length: vote.as_ssz_bytes().len(), lists: Vec::new() }
     }
 }
 

@@ -85,7 +85,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let before = &test.controller;
     ensure!(before.stored_instances.iter().flatten().count() == 0, "a controller that is not fresh");
     let member = before.committee_member.decode()?;
-    let mut world = World::new(vector.archive.fork, &vector.archive.keys, &member, LOCAL)?;
+    let mut world = World::new(vector.archive.edition, &vector.archive.keys, &member, LOCAL)?;
     let id = MessageId::try_from(before.identifier.bytes())?;
     let height = Slot(test.start_height.unwrap_or(before.height));
     let mut controller = Controller::restore(Arc::clone(&world.config), id, height, Vec::new());

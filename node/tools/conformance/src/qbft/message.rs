@@ -40,7 +40,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
             ensure!(root(&message).0 == *expected, "message {index} has another root");
         }
     }
-    codes::check_code(vector.archive.fork, test.expected_error_code, last)
+    codes::check_code(vector.archive.edition, test.expected_error_code, last)
 }
 
 fn validate(message: &SignedSsvMessage) -> Result<Option<RefusalCode>> {

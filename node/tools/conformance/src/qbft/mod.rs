@@ -1,4 +1,4 @@
-//! The consensus suite: 203 vectors of Boole, 199 of Alan.
+//! The consensus suite: 203 vectors of Boole, 199 of Alan, 217 of Gloas, and 24 on messages of another instance.
 
 pub(crate) mod controller;
 mod create;
@@ -13,7 +13,7 @@ use crate::suite::{Run, Suite, kind};
 
 /// What runs the consensus vectors.
 pub const SUITE: Suite = Suite {
-    folder: "qbft/spectest/generate",
+    folder: "qbft",
     states: true,
     kinds: &[
         kind("tests.MsgProcessingSpecTest", Run::With(processing::run)),

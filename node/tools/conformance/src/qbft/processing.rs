@@ -39,7 +39,7 @@ pub(super) fn prepare<'a>(
 ) -> Result<(World<'a>, CommitteeMember, Instance)> {
     let member = pre.state.committee_member.decode()?;
     let leader = OperatorId(if pre.state.height == OTHER_LEADER_HEIGHT { 2 } else { 1 });
-    let world = World::new(vector.archive.fork, &vector.archive.keys, &member, leader)?;
+    let world = World::new(vector.archive.edition, &vector.archive.keys, &member, leader)?;
     let instance = pre.restore(&world.config, Arc::new(TestValueCheck))?;
     Ok((world, member, instance))
 }

@@ -25,7 +25,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
         "lists of unequal length"
     );
     for ((height, round), expected) in test.heights.iter().zip(&test.rounds).zip(&test.proposers) {
-        let leader = leader(vector.archive.fork, &members, Slot(*height), Round(*round));
+        let leader = leader(vector.archive.edition.fork(), &members, Slot(*height), Round(*round));
         let got = leader.map(OperatorId::get);
         ensure!(got == Some(*expected), "height {height} round {round}: expected {expected}, got {got:?}");
     }

@@ -9,12 +9,13 @@ use qbft::{
     ValueRefusal,
 };
 use sha2::{Digest, Sha256};
-use types::{ByteList, CommitteeMember, OperatorId, RefusalCode, Round, SignedSsvMessage, Slot, SsvFork};
+use types::{ByteList, CommitteeMember, OperatorId, RefusalCode, Round, SignedSsvMessage, Slot};
 
 use super::state::TimerState;
 use crate::codes;
 use crate::keys::{LOCAL, TestKeys};
 use crate::model::{SignedJson, root};
+use crate::suite::Edition;
 
 /// The cut-off round of the vectors; production has 12.
 pub const CUT_OFF: Round = Round(15);
@@ -47,7 +48,7 @@ impl ValueCheck for TestValueCheck {
 
 /// What a vector runs in, and what it has seen.
 pub struct World<'a> {
-    fork: SsvFork,
+    edition: Edition,
     /// For the instances or the controller.
     pub config: Arc<Config>,
     key: &'a OperatorPrivateKey,
@@ -65,7 +66,7 @@ pub struct World<'a> {
 impl<'a> World<'a> {
     /// The world of a committee whose leader is always `leader`.
     pub fn new(
-        fork: SsvFork,
+        edition: Edition,
         keys: &'a TestKeys,
         member: &CommitteeMember,
         leader: OperatorId,
@@ -79,7 +80,7 @@ impl<'a> World<'a> {
             capacity: CAPACITY,
         };
         Ok(Self {
-            fork,
+            edition,
             config: Arc::new(config),
             key: keys.local(member.committee.len())?,
             verifier,
@@ -112,7 +113,7 @@ impl<'a> World<'a> {
     /// The last refusal has the expected number; 0 means there was none, numbered or not.
     pub fn check_refusal(&self, expected: u64) -> Result<()> {
         codes::check(
-            self.fork,
+            self.edition,
             expected,
             self.refusal.as_ref().map(|refusal| (refusal.code(), refusal.to_string())),
         )

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail, ensure};
 use duty::Refusal;
 use duty::runner::PreviousDuty;
+use duty::sign_only::SignOnlyRunner;
 use serde::Deserialize;
 use serde_json::Value;
 use types::{
@@ -25,15 +26,21 @@ use crate::suite::{Tests, Vector};
 struct Test {
     shares: BTreeMap<String, Value>,
     /// What the reference says, by role; nothing if it makes the runner.
-    role_error: BTreeMap<String, String>,
+    role_error: Option<BTreeMap<String, String>>,
+    /// The same, where it has a number.
+    #[serde(default)]
+    role_error_code: BTreeMap<String, u64>,
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
     let test: Test = vector.parse()?;
-    let one = |(role, expected): (&String, &String)| {
-        (format!("role {role}"), construct(vector, &test, role, expected).into())
+    let one = |(role, expected): (String, String)| {
+        let outcome = construct(vector, &test, &role, &expected).into();
+        (format!("role {role}"), outcome)
     };
-    Ok(test.role_error.iter().map(one).collect())
+    let numbered =
+        test.role_error_code.iter().map(|(role, number)| (role.clone(), format!("refusal {number}")));
+    Ok(test.role_error.clone().into_iter().flatten().chain(numbered).map(one).collect())
 }
 
 fn construct(vector: &Vector<'_>, test: &Test, role: &str, expected: &str) -> Result<()> {
@@ -44,13 +51,15 @@ fn construct(vector: &Vector<'_>, test: &Test, role: &str, expected: &str) -> Re
     if validators.is_empty() {
         validators.push(ValidatorIndex(1));
     }
-    let made = RunnerUnderTest::new(
-        &env,
-        &duty(role, &validators, vector.archive.keys.validator)?,
-        PreviousDuty::default(),
-    )?;
+    let duty = duty(role, &validators, vector.archive.keys.validator)?;
+    let made = match (role, &duty) {
+        (RunnerRole::PayloadAttester | RunnerRole::ProposerPreferences, Duty::Validator(duty)) => {
+            SignOnlyRunner::new(env.sign_only_setup(duty.slot), duty.clone(), Vec::new()).map(drop)
+        }
+        _ => RunnerUnderTest::new(&env, &duty, PreviousDuty::default())?.map(drop),
+    };
     match made {
-        Ok(_) => ensure!(expected.is_empty(), "made, where {expected:?} was expected"),
+        Ok(()) => ensure!(expected.is_empty(), "made, where {expected:?} was expected"),
         Err(refusal) => {
             ensure!(
                 reference_message(&refusal) == Some(expected),
@@ -89,8 +98,8 @@ fn duty(role: RunnerRole, validators: &[ValidatorIndex], public_key: PublicKeyBy
         RunnerRole::SyncCommitteeContribution => one(BeaconRole::SyncCommitteeContribution),
         RunnerRole::ValidatorRegistration => one(BeaconRole::ValidatorRegistration),
         RunnerRole::VoluntaryExit => one(BeaconRole::VoluntaryExit),
-        role @ (RunnerRole::PayloadAttester | RunnerRole::ProposerPreferences | RunnerRole::Other(_)) => {
-            bail!("the vectors have no runner of role {}", role.number())
-        }
+        RunnerRole::PayloadAttester => one(BeaconRole::PayloadAttester),
+        RunnerRole::ProposerPreferences => one(BeaconRole::ProposerPreferences),
+        RunnerRole::Other(number) => bail!("the vectors have no runner of role {number}"),
     }
 }

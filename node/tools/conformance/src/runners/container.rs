@@ -31,7 +31,7 @@ struct Test {
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let test: Test = vector.parse()?;
-    let per_signer = PartialSignatureMessages::max_messages(vector.archive.fork);
+    let per_signer = PartialSignatureMessages::max_messages(vector.archive.edition.fork());
     let mut collector = PartialsCollector::with_limits(test.quorum, per_signer);
     let mut slot = None;
     for entry in &test.entries {
@@ -53,7 +53,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let results = recombine(&tasks, &keys, &mut CoefficientCache::default(), &mut rng);
     let result = results.into_iter().next().context("no result")?.result;
     let refusal = result.is_err().then_some(RefusalCode::ReconstructSignature);
-    codes::check_code(vector.archive.fork, test.expected_error_code, refusal)?;
+    codes::check_code(vector.archive.edition, test.expected_error_code, refusal)?;
     let signature = result.map(|signature| signature.0.to_vec()).unwrap_or_default();
     ensure!(signature == test.expected_result.bytes(), "another signature: {}", hex::encode(signature));
     Ok(())

@@ -8,8 +8,9 @@ use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
     AggregatorCandidate, AggregatorSelector, Domains, DutySpec, ProposalForm, RunnerSetup, SelectionScope,
-    ShareSignRequest, SignTask, ValueCheckContext,
+    ShareSignRequest, SignTask, Signable, ValueCheckContext,
 };
+use duty::sign_only::SignOnlySetup;
 use duty::{
     CommitteeSetup, CommonSetup, SignRequest, SigningObject, SigningResult, SigningTask, WithholdReason,
 };
@@ -22,6 +23,7 @@ use super::alan;
 use super::beacon::{self, SLOTS_PER_EPOCH};
 use super::model::Duty;
 use super::shares::Shares;
+use super::stubs::Stubs;
 use crate::keys::LOCAL;
 use crate::qbft::world::{CUT_OFF, FixedLeader};
 use crate::suite::Archive;
@@ -66,18 +68,37 @@ pub(super) struct Env<'a> {
     pub(super) aggregators: Aggregators,
     /// Slots whose attestations the vault refuses.
     pub(super) slashable: BTreeSet<Slot>,
+    /// How the stubs behave.
+    pub(super) stubs: Stubs,
 }
 
 impl<'a> Env<'a> {
     pub(super) fn new(archive: &'a Archive, member: CommitteeMember, shares: Shares) -> Result<Self> {
         let verifier = Arc::new(qbft::CommitteeKeys::try_from(&member)?);
-        let (aggregators, slashable) = (Aggregators::default(), BTreeSet::new());
-        Ok(Self { archive, member, shares, verifier, aggregators, slashable })
+        Ok(Self {
+            archive,
+            member,
+            shares,
+            verifier,
+            aggregators: Aggregators::default(),
+            slashable: BTreeSet::new(),
+            stubs: Stubs::default(),
+        })
+    }
+
+    fn domains(&self, slot: Slot) -> Domains {
+        beacon::domains(self.archive.edition, slot)
+    }
+
+    /// What the machine of a duty without consensus is told.
+    pub(super) fn sign_only_setup(&self, slot: Slot) -> SignOnlySetup {
+        let CommonSetup { fork, domain, committee, keys, .. } = self.common_setup();
+        SignOnlySetup { fork, domain, committee, keys, domains: self.domains(slot) }
     }
 
     fn common_setup(&self) -> CommonSetup {
         CommonSetup {
-            fork: self.archive.fork,
+            fork: self.archive.edition.fork(),
             domain: self.member.domain,
             committee_id: self.member.committee_id,
             committee: Committee::from(&self.member),
@@ -92,9 +113,9 @@ impl<'a> Env<'a> {
     pub(super) fn committee_setup(&self, slot: Slot) -> CommitteeSetup {
         CommitteeSetup {
             common: self.common_setup(),
-            attester_domain: Domains::default().domain_for(BeaconDomainType::Attester),
-            sync_domain: Domains::default().domain_for(BeaconDomainType::SyncCommittee),
-            attestation_index: beacon::attestation_index(slot),
+            attester_domain: self.domains(slot).domain_for(BeaconDomainType::Attester),
+            sync_domain: self.domains(slot).domain_for(BeaconDomainType::SyncCommittee),
+            attestation_index: beacon::attestation_index(self.archive.edition, slot),
         }
     }
 
@@ -102,12 +123,16 @@ impl<'a> Env<'a> {
     pub(super) fn runner_setup(&self, slot: Slot) -> RunnerSetup {
         RunnerSetup {
             common: self.common_setup(),
-            domains: Domains::default(),
+            domains: self.domains(slot),
             preset: PresetName::Mainnet,
-            beacon_fork: beacon::fork_at(slot),
+            beacon_fork: beacon::fork_at(self.archive.edition, slot),
             proposal_form: ProposalForm::AsFetched,
             selection: Arc::new(self.aggregators.clone()),
-            facts: ValueCheckContext { current_epoch: CURRENT_EPOCH, highest_block: None },
+            facts: ValueCheckContext {
+                current_epoch: CURRENT_EPOCH,
+                highest_block: None,
+                fee_recipient: beacon::fee_recipient().ok(),
+            },
         }
     }
 
@@ -121,7 +146,10 @@ impl<'a> Env<'a> {
         Ok(match duty.role {
             BeaconRole::Proposer => DutySpec::Proposal(duty),
             BeaconRole::Aggregator => DutySpec::Aggregation(duty),
-            BeaconRole::SyncCommitteeContribution => DutySpec::Contribution(alan::with_real_positions(duty)?),
+            BeaconRole::SyncCommitteeContribution => DutySpec::Contribution(alan::with_real_positions(
+                duty,
+                &self.stubs.beacon_node.sync_committee_subnets,
+            )?),
             BeaconRole::ValidatorRegistration => {
                 let registration = self.registration(&duty);
                 DutySpec::Registration(duty, registration)
@@ -161,7 +189,7 @@ impl<'a> Env<'a> {
             let signature = if refused {
                 Err(WithholdReason::Refused)
             } else {
-                Ok(sign(secret, beacon::root_to_sign(&task.object)))
+                Ok(sign(secret, beacon::root_to_sign(&self.domains(request.slot), &task.object)))
             };
             Ok(SigningResult { validator: task.validator, role, signature })
         };
@@ -175,7 +203,10 @@ impl<'a> Env<'a> {
     ) -> Result<Vec<std::result::Result<SignatureBytes, WithholdReason>>> {
         let one = |task: &SignTask| {
             let secret = self.shares.secret(&self.archive.keys, task.validator)?;
-            Ok(Ok(sign(secret, Domains::default().signing_root(&task.object))))
+            if self.stubs.signer.fail_envelope_signing && matches!(task.object, Signable::Envelope(_)) {
+                return Ok(Err(WithholdReason::Refused));
+            }
+            Ok(Ok(sign(secret, self.domains(request.slot).signing_root(&task.object))))
         };
         request.tasks.iter().map(one).collect()
     }

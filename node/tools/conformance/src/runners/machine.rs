@@ -70,7 +70,7 @@ impl RunnerUnderTest {
                 let progress = duty::committee::RunnerSnapshot {
                     controller: votes_controller(env, runner, duty)?,
                     running: running.is_some(),
-                    view: Some(beacon::view(duty.validator_duties.len())),
+                    view: Some(beacon::view(env, duty.validator_duties.len())),
                     post: state.post_consensus_container.decode()?,
                     decided_value,
                     finished: state.finished,
@@ -223,7 +223,7 @@ pub(super) fn past(env: &Env<'_>, runner: &BaseRunnerJson, duty: &Duty) -> Resul
 fn votes_controller(env: &Env<'_>, runner: &BaseRunnerJson, duty: &CommitteeDuty) -> Result<Controller> {
     let setup = env.committee_setup(duty.slot);
     let check: Arc<dyn ValueCheck> =
-        Arc::new(BeaconVoteCheck::new(&beacon::view(duty.validator_duties.len())));
+        Arc::new(BeaconVoteCheck::new(&beacon::view(env, duty.validator_duties.len())));
     controller(runner.controller.as_ref(), setup.common.qbft_config(), setup.message_id(), &check)
 }
 

@@ -1,4 +1,4 @@
-//! The runner suite: 172 vectors of Boole, 154 of Alan.
+//! The runner suite: 172 vectors of Boole, 154 of Alan, 241 of Gloas.
 //!
 //! The reference's runner objects are mutable and live for ever, our machines live for one duty. A vector that begins in the
 //! midst of one is met by a machine put together from what it says was done so far. Compared are the refusal, the
@@ -17,6 +17,8 @@ mod output;
 mod processing;
 mod proofs;
 mod shares;
+mod sign_only;
+mod stubs;
 mod value_check;
 mod world;
 
@@ -24,6 +26,8 @@ use anyhow::{Result, bail};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+
+pub(crate) use value_check::check_of_duty;
 
 use crate::compare::difference;
 use crate::exceptions;
@@ -79,7 +83,7 @@ fn run_with_shares<T: DeserializeOwned>(
 /// Compares a runner or what it holds with the state file, without the parts that an exception names.
 fn compare(vector: &Vector<'_>, outer: Option<&str>, name: &str, mut written: Value) -> Result<()> {
     let mut expected = vector.expected_state(&state_path(vector, outer, name))?;
-    for part in exceptions::left_out(vector.archive.fork, outer, name) {
+    for part in exceptions::left_out(vector.archive.edition, outer, name) {
         for state in [&mut expected, &mut written] {
             if let Some(part) = state.pointer_mut(part) {
                 *part = Value::Null;
@@ -103,7 +107,7 @@ fn state_path(vector: &Vector<'_>, outer: Option<&str>, name: &str) -> String {
 
 /// What runs the vectors of the runners.
 pub const SUITE: Suite = Suite {
-    folder: "ssv/spectest/generate",
+    folder: "ssv",
     states: true,
     kinds: &[
         kind("tests.MultiMsgProcessingSpecTest", Run::Each(processing::run)),

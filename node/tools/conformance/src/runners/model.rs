@@ -8,11 +8,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use types::{
     AggregatorCommitteeDuty, BeaconRole, CommitteeDuty, CommitteeIndex, List, OperatorId,
-    PartialSignatureMessages, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
+    PartialSignatureMessages, PublicKeyBytes, Root, RunnerRole, SignatureBytes, Slot, ValidatorDuty,
+    ValidatorIndex,
 };
 
 use super::output::Output;
+use super::sign_only::SignOnlyJson;
 use crate::bundle::BundleJson;
+use crate::compare;
 use crate::duties::ValidatorDutyJson;
 use crate::json::{Base64, Hex, list};
 use crate::model::MemberJson;
@@ -121,11 +124,21 @@ pub(super) fn duty_json(duty: &ValidatorDuty) -> Value {
     })
 }
 
+impl BaseRunnerJson {
+    /// Whether its duty has no consensus and belongs to Gloas.
+    pub(super) fn is_sign_only(&self) -> bool {
+        let role = RunnerRole::from_number(self.runner_role_type);
+        matches!(role, RunnerRole::PayloadAttester | RunnerRole::ProposerPreferences)
+    }
+}
+
 /// A runner.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct RunnerJson {
     pub(super) base_runner: BaseRunnerJson,
+    #[serde(flatten)]
+    pub(super) sign_only: SignOnlyJson,
 }
 
 #[derive(Deserialize)]
@@ -204,6 +217,10 @@ pub(super) struct Expected {
     #[serde(deserialize_with = "list", default)]
     beacon_broadcasted_roots: Vec<Hex>,
     #[serde(default)]
+    ordered_beacon_broadcasted_roots: bool,
+    #[serde(rename = "QBFTProposals", deserialize_with = "list", default)]
+    qbft_proposals: Vec<Base64>,
+    #[serde(default)]
     expected_error_code: u64,
 }
 
@@ -214,11 +231,14 @@ impl Expected {
 
     /// `ordered` tells whether the order of the bundles counts.
     pub(super) fn check(&self, output: &Output, ordered: bool) -> Result<()> {
-        output.check_refusal(self.expected_error_code)?;
-        output.check_bundles(&self.bundles()?, ordered)?;
-        let roots =
-            self.beacon_broadcasted_roots.iter().map(|Hex(root)| Ok(Root::try_from(root.as_slice())?));
-        output.check_beacon_roots(&roots.collect::<Result<Vec<_>>>()?)
+        let roots = self.beacon_broadcasted_roots.iter().map(|Hex(root)| Root::try_from(root.as_slice()));
+        let roots = roots.collect::<Result<Vec<_>, _>>()?;
+        compare::all([
+            output.check_refusal(self.expected_error_code),
+            output.check_bundles(&self.bundles()?, ordered),
+            output.check_beacon_roots(&roots, self.ordered_beacon_broadcasted_roots),
+            output.check_proposed(&self.qbft_proposals),
+        ])
     }
 
     /// Checks the start of a duty. The listed bundles are compared only if something was published.

@@ -7,8 +7,11 @@ use types::RefusalCode;
 use super::machine::{RunnerUnderTest, past};
 use super::model::{AnyDutyJson, BaseRunnerJson, Expected, RunnerJson};
 use super::processing::env;
+use super::sign_only::SignOnlyWorld;
+use super::stubs::Stubs;
 use super::world::World;
 use super::{compare, run_with_shares};
+use crate::compare::all;
 use crate::suite::{Tests, Vector};
 
 #[derive(Deserialize)]
@@ -20,6 +23,8 @@ struct Test {
     duty: AnyDutyJson,
     #[serde(flatten)]
     expected: Expected,
+    #[serde(flatten)]
+    stubs: Stubs,
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
@@ -29,7 +34,14 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
 fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()> {
     let runner = &test.runner.base_runner;
     let duty = test.duty.decode()?;
-    let mut world = World::new(env(vector, runner)?);
+    let mut env = env(vector, runner)?;
+    env.stubs = test.stubs.clone();
+    if runner.is_sign_only() {
+        let mut world = SignOnlyWorld::restore(env, &test.runner, &duty)?;
+        world.start()?;
+        return all([test.expected.check(world.output(), true), world.compare(vector, outer, &test.name)]);
+    }
+    let mut world = World::new(env);
     let past = match earlier(&world, runner)? {
         Some(tested) => tested.into_previous_duty(),
         None => past(&world.env, runner, &duty)?,

@@ -1,6 +1,6 @@
 //! `tests.MsgProcessingSpecTest`, `tests.MultiMsgProcessingSpecTest`: messages into one runner.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 use serde_json::Value;
 use types::{CommitteeMember, RunnerRole};
@@ -9,8 +9,11 @@ use super::env::{Aggregators, Env};
 use super::machine::{RunnerUnderTest, past};
 use super::model::{AnyDutyJson, BaseRunnerJson, Expected, RunnerJson};
 use super::shares::Shares;
+use super::sign_only::SignOnlyWorld;
+use super::stubs::Stubs;
 use super::world::{World, proposal_slot};
 use super::{compare, run_with_shares};
+use crate::compare::all;
 use crate::json::list;
 use crate::model::SignedJson;
 use crate::suite::{Tests, Vector};
@@ -20,6 +23,9 @@ use crate::suite::{Tests, Vector};
 struct Test {
     name: String,
     runner: RunnerJson,
+    #[serde(deserialize_with = "list", default)]
+    pre_duty_messages: Vec<SignedJson>,
+    #[serde(deserialize_with = "list")]
     messages: Vec<SignedJson>,
     decided_slashable: bool,
     dont_start_duty: bool,
@@ -31,6 +37,8 @@ struct Test {
     duty: AnyDutyJson,
     #[serde(flatten)]
     expected: Expected,
+    #[serde(flatten)]
+    stubs: Stubs,
 }
 
 pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
@@ -62,7 +70,18 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     let role = RunnerRole::from_number(runner.runner_role_type);
     let mut env = env(vector, runner)?;
     env.aggregators = test.aggregators()?;
+    env.stubs = test.stubs.clone();
     let duty = test.duty.decode()?;
+    if runner.is_sign_only() {
+        let mut world = SignOnlyWorld::restore(env, &test.runner, &duty)?;
+        world.messages(&test.pre_duty_messages)?;
+        if !test.dont_start_duty {
+            world.start()?;
+        }
+        world.messages(&test.messages)?;
+        return all([test.expected.check(world.output(), true), world.compare(vector, outer, &test.name)]);
+    }
+    ensure!(test.pre_duty_messages.is_empty(), "messages before a duty with consensus");
     let tested = match &runner.state {
         Some(state) => Some(RunnerUnderTest::restore(&env, runner, state)?),
         None => None,
@@ -87,7 +106,7 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
             world.env.slashable.extend(proposed);
         }
     }
-    test.expected.check(&world.output, true)?;
     let tested = world.machines.values().next().context("the duty is refused")?;
-    compare(vector, outer, &test.name, tested.written(&world.env, false)?)
+    let written = tested.written(&world.env, false)?;
+    all([test.expected.check(&world.output, true), compare(vector, outer, &test.name, written)])
 }

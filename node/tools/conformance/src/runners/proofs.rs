@@ -54,7 +54,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
 /// A contribution in slot 12. In a committee the entry carries the key of another validator with the same index.
 fn duty(vector: &Vector<'_>) -> Result<Duty> {
     let (keys, validator_index) = (&vector.archive.keys, ValidatorIndex(1));
-    let (public_key, positions) = match vector.archive.fork {
+    let (public_key, positions) = match vector.archive.edition.fork() {
         SsvFork::Alan => (keys.validator, vec![0, 1, 2]),
         SsvFork::Boole => (*keys.validators.get(&validator_index).context(SHARE_KEYS)?, vec![0, 129, 257]),
     };
@@ -62,7 +62,7 @@ fn duty(vector: &Vector<'_>) -> Result<Duty> {
         validator_sync_committee_indices: List::new(positions)?,
         ..test_duty(BeaconRole::SyncCommitteeContribution, public_key, validator_index)
     };
-    Ok(match vector.archive.fork {
+    Ok(match vector.archive.edition.fork() {
         SsvFork::Alan => Duty::Validator(entry),
         SsvFork::Boole => {
             Duty::Aggregators(AggregatorCommitteeDuty { slot: SLOT, validator_duties: vec![entry] })

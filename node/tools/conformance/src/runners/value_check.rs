@@ -4,21 +4,22 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use duty::runner::{AggregationCheck, DutyValueCheck, ValueCheckContext};
-use duty::{BeaconVoteCheck, LocalAttestationData, Watermark};
+use duty::{AnyBeaconVote, BeaconVoteCheck, LocalAttestationData, Watermark};
 use qbft::ValueCheck;
 use serde::Deserialize;
+use types::beacon::AttestationData;
 use types::consensus_data::ProposerConsensusData;
 use types::{
-    BeaconFork, BeaconRole, BeaconVote, Checkpoint, Decode, Epoch, PresetName, RunnerRole, Slot,
-    ValidatorIndex,
+    BeaconFork, BeaconRole, BeaconVote, Checkpoint, CommitteeIndex, Decode, Epoch, PresetName, Root,
+    RunnerRole, Slot, ValidatorDuty, ValidatorIndex,
 };
 
 use super::env::CURRENT_EPOCH;
-use super::{File, Many};
+use super::{File, Many, beacon};
 use crate::codes;
 use crate::json::{Base64, list};
 use crate::keys::LOCAL;
-use crate::suite::{Tests, Vector};
+use crate::suite::{Edition, Tests, Vector};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -33,6 +34,11 @@ struct Test {
     slashable_slots: Option<BTreeMap<String, Vec<String>>>,
     #[serde(rename = "ShareValidatorsPK", deserialize_with = "list", default)]
     shares: Vec<Base64>,
+    /// What was signed, by the text of a share.
+    #[serde(default)]
+    signed_attestations: BTreeMap<String, Vec<AttestationData>>,
+    #[serde(default)]
+    same_slot_block_roots: Vec<Root>,
     expected_error_code: u64,
     any_error: bool,
 }
@@ -42,19 +48,39 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<Tests> {
     Ok(tests.iter().map(|test| (test.name.clone(), run_test(vector, test).into())).collect())
 }
 
-/// The check of one validator's duty, in the slot that the value names: the reference looks at no other. Blocks are never slashable.
-fn duty_check(vector: &Vector<'_>, test: &Test, role: BeaconRole) -> Box<dyn ValueCheck> {
-    let data = ProposerConsensusData::from_ssz_bytes(test.input.bytes());
-    Box::new(DutyValueCheck {
-        beacon_fork: BeaconFork::Fulu,
-        fork: vector.archive.fork,
+/// The value check of a duty, whose validator has signed blocks up to `highest_block`.
+pub(crate) fn check_of_duty(
+    edition: Edition,
+    duty: &ValidatorDuty,
+    highest_block: Option<Slot>,
+) -> DutyValueCheck {
+    DutyValueCheck {
+        beacon_fork: if edition == Edition::Gloas { BeaconFork::Gloas } else { BeaconFork::Fulu },
+        fork: edition.fork(),
         preset: PresetName::Mainnet,
-        role,
-        public_key: vector.archive.keys.validator,
-        validator: ValidatorIndex(1),
-        slot: data.map_or(Slot(0), |data| data.duty.slot),
-        facts: ValueCheckContext { current_epoch: CURRENT_EPOCH, highest_block: None },
-    })
+        role: duty.role,
+        public_key: duty.public_key,
+        validator: duty.validator_index,
+        slot: duty.slot,
+        facts: ValueCheckContext {
+            current_epoch: CURRENT_EPOCH,
+            highest_block,
+            fee_recipient: beacon::fee_recipient().ok(),
+        },
+    }
+}
+
+/// The check of one validator's duty. Only the Gloas edition looks at the running duty's slot, and not if that is 0.
+fn duty_check(vector: &Vector<'_>, test: &Test, role: BeaconRole) -> Result<Box<dyn ValueCheck>> {
+    let edition = vector.archive.edition;
+    let running = Slot(test.duty_slot.parse()?);
+    let named =
+        ProposerConsensusData::from_ssz_bytes(test.input.bytes()).map_or(running, |data| data.duty.slot);
+    let slot = if edition == Edition::Gloas && running != Slot(0) { running } else { named };
+    let duty = ValidatorDuty::without_committee(role, vector.archive.keys.validator, ValidatorIndex(1), slot);
+    let slashable = test.slashable_slots.iter().flat_map(BTreeMap::values).flatten();
+    let slashable = slashable.map(|slot| slot.parse().map(Slot)).collect::<Result<Vec<_>, _>>()?;
+    Ok(Box::new(check_of_duty(edition, &duty, slashable.into_iter().max())))
 }
 
 fn check(vector: &Vector<'_>, test: &Test) -> Result<Box<dyn ValueCheck>> {
@@ -63,10 +89,10 @@ fn check(vector: &Vector<'_>, test: &Test) -> Result<Box<dyn ValueCheck>> {
         RunnerRole::AggregatorCommittee => {
             Box::new(AggregationCheck { preset: PresetName::Mainnet, beacon_fork: BeaconFork::Fulu })
         }
-        RunnerRole::Aggregator => duty_check(vector, test, BeaconRole::Aggregator),
-        RunnerRole::Proposer => duty_check(vector, test, BeaconRole::Proposer),
+        RunnerRole::Aggregator => duty_check(vector, test, BeaconRole::Aggregator)?,
+        RunnerRole::Proposer => duty_check(vector, test, BeaconRole::Proposer)?,
         RunnerRole::SyncCommitteeContribution => {
-            duty_check(vector, test, BeaconRole::SyncCommitteeContribution)
+            duty_check(vector, test, BeaconRole::SyncCommitteeContribution)?
         }
         RunnerRole::ValidatorRegistration
         | RunnerRole::VoluntaryExit
@@ -76,8 +102,11 @@ fn check(vector: &Vector<'_>, test: &Test) -> Result<Box<dyn ValueCheck>> {
     })
 }
 
-/// A share that may not sign at this slot has signed up to the end of time, any other nothing.
+/// A share that may not sign at this slot has signed up to the end of time, any other what the test says.
 fn watermark(test: &Test, share: &str) -> Watermark {
+    if let Some(signed) = test.signed_attestations.get(share).and_then(|signed| signed.last()) {
+        return Watermark { source: signed.source.epoch, target: signed.target.epoch };
+    }
     let slots = test.slashable_slots.as_ref().and_then(|shares| shares.get(share));
     let epoch =
         if slots.is_some_and(|slots| slots.contains(&test.duty_slot)) { Epoch(u64::MAX) } else { Epoch(0) };
@@ -93,10 +122,15 @@ fn vote_check(vector: &Vector<'_>, test: &Test) -> Result<BeaconVoteCheck> {
     let known = |share: &String| shares.contains(share);
     let slashable = test.slashable_slots.iter().flat_map(BTreeMap::keys);
     ensure!(slashable.into_iter().all(known), "the slashing table names a share that is not asked for");
-    let vote =
+    let beacon =
         BeaconVote { source: test.expected_source, target: test.expected_target, ..BeaconVote::default() };
     let watermarks = shares.iter().map(|share| watermark(test, share)).collect();
-    Ok(BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote, watermarks)))
+    let vote = AnyBeaconVote {
+        beacon,
+        index: (vector.archive.edition == Edition::Gloas).then_some(CommitteeIndex(0)),
+    };
+    let slot_block = test.same_slot_block_roots.first().copied();
+    Ok(BeaconVoteCheck::new(&LocalAttestationData { vote, watermarks, slot_block }))
 }
 
 fn run_test(vector: &Vector<'_>, test: &Test) -> Result<()> {
@@ -106,5 +140,5 @@ fn run_test(vector: &Vector<'_>, test: &Test) -> Result<()> {
         return Ok(());
     }
     let refusal = refusal.map(|refusal| (refusal.code, refusal.to_string()));
-    codes::check(vector.archive.fork, test.expected_error_code, refusal)
+    codes::check(vector.archive.edition, test.expected_error_code, refusal)
 }

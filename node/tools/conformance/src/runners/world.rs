@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{FetchRequest, FetchedData, PreviousDuty, Submission};
-use duty::{Effect, Input, recombine};
+use duty::{Effect, Input, SubmitError, recombine};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 use types::{
@@ -18,6 +18,7 @@ use super::env::Env;
 use super::machine::{Machine, RunnerUnderTest};
 use super::model::Duty;
 use super::output::Output;
+use crate::codes;
 use crate::qbft::world::signatures_verify;
 
 /// One machine for each role and slot.
@@ -34,7 +35,7 @@ pub(super) struct World<'a> {
 
 impl<'a> World<'a> {
     pub(super) fn new(env: Env<'a>) -> Self {
-        let output = Output::new(env.archive.fork);
+        let output = Output::new(env.archive.edition);
         let (cache, rng) = (CoefficientCache::default(), ChaCha20Rng::seed_from_u64(7));
         Self { env, machines: BTreeMap::new(), cache, rng, output }
     }
@@ -72,23 +73,29 @@ impl<'a> World<'a> {
         self.feed(key, Input::Begin)
     }
 
-    /// A message from the network: what it can check on itself, its RSA signatures, then the duty of its role and slot.
+    /// A message from the network, for the duty of its role and slot.
     pub(super) fn message(&mut self, message: Option<SignedSsvMessage>) -> Result<()> {
+        let Some(message) = self.admit(message) else { return Ok(()) };
+        let key = self.addressee(&message).context("no duty was started")?;
+        self.feed(key, Input::Message(message))
+    }
+
+    /// Refuses a message by what it can check on itself, and by its RSA signatures.
+    pub(super) fn admit(&mut self, message: Option<SignedSsvMessage>) -> Option<SignedSsvMessage> {
         // Our type cannot be without a message inside.
         let Some(message) = message else {
             self.output.refuse(RefusalCode::NilSsvMessage);
-            return Ok(());
+            return None;
         };
         if let Err(code) = message.validate() {
             self.output.refuse(code);
-            return Ok(());
+            return None;
         }
         if !signatures_verify(&self.env.verifier, &message) {
             self.output.refuse(RefusalCode::SsvMessageHasInvalidSignature);
-            return Ok(());
+            return None;
         }
-        let key = self.addressee(&message).context("no duty was started")?;
-        self.feed(key, Input::Message(message))
+        Some(message)
     }
 
     /// The machine of the message's role and slot. Failing that, one of its role or any other, which then refuses it.
@@ -117,10 +124,11 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    fn answer(&mut self, effect: Effect) -> Result<Option<Input>> {
+    /// Carries out an effect, and returns what the machine is told about it.
+    pub(super) fn answer(&mut self, effect: Effect) -> Result<Option<Input>> {
         Ok(match effect {
             Effect::BeginConsensus => Some(Input::ConsensusPermitted(true)),
-            Effect::FetchAttestationData => Some(Input::AttestationData(Some(beacon::view(1)))),
+            Effect::FetchAttestationData => Some(Input::AttestationData(Some(beacon::view(&self.env, 1)))),
             Effect::Fetch(fetch) => Some(Input::Fetched(Some(self.fetched(&fetch)?))),
             Effect::SignCommitteeDuty(request) => {
                 let signed = self.env.sign_votes(&request)?;
@@ -131,6 +139,9 @@ impl<'a> World<'a> {
             }
             Effect::Sign(request) => {
                 let signatures = self.env.sign_objects(&request)?;
+                if signatures.iter().any(Result::is_err) {
+                    self.output.stub_failed(codes::ENVELOPE_NOT_SIGNED);
+                }
                 Some(Input::Signed { stage: request.stage, signatures })
             }
             Effect::Recombine { stage, tasks } => {
@@ -141,10 +152,14 @@ impl<'a> World<'a> {
             Effect::SubmitCommitteeDuty(submission) => {
                 let mut objects = Vec::new();
                 for object in &submission.objects {
-                    self.output.beacon_roots.push(beacon::submission_root(object)?);
+                    self.output.beacon_roots.push(beacon::submission_root(self.env.archive.edition, object)?);
                     objects.push((object.duty.validator_index, object.duty.role));
                 }
                 Some(Input::CommitteeDutySubmitted { objects, result: Ok(()) })
+            }
+            Effect::Submit(Submission::Block { id, .. }) if self.env.stubs.beacon_node.fail_block_submit => {
+                self.output.stub_failed(codes::SUBMISSION_FAILED);
+                Some(Input::Submitted { ids: vec![id], result: Err(SubmitError::Refused) })
             }
             Effect::Submit(submission) => {
                 self.output.beacon_roots.extend(beacon::submission_roots(&submission));
@@ -169,15 +184,16 @@ impl<'a> World<'a> {
     }
 
     fn fetched(&self, fetch: &FetchRequest) -> Result<FetchedData> {
+        let edition = self.env.archive.edition;
         Ok(match fetch {
-            FetchRequest::Block { slot, .. } => {
-                FetchedData::Block(Box::new(beacon::block(self.env.archive, *slot)?))
-            }
+            FetchRequest::Block { slot, .. } => beacon::block(&self.env, *slot)?,
             FetchRequest::Aggregates { slot, committees, subcommittees } => {
-                let aggregate = |index: &types::CommitteeIndex| Ok((*index, beacon::aggregate(*slot)?));
+                let aggregate =
+                    |index: &types::CommitteeIndex| Ok((*index, beacon::aggregate(edition, *slot)?));
+                let contribution = |index: &u64| beacon::contribution(edition, *slot, *index);
                 FetchedData::Aggregates {
                     aggregates: committees.iter().map(aggregate).collect::<Result<_>>()?,
-                    contributions: subcommittees.iter().map(|index| beacon::contribution(*index)).collect(),
+                    contributions: subcommittees.iter().map(contribution).collect(),
                 }
             }
         })

@@ -205,6 +205,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         warnings: vec!["warning".to_owned()],
         block: None,
         signed_preferences: Vec::new(),
+        retired_contract: false,
     }
 }
 

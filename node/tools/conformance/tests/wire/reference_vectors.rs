@@ -38,28 +38,25 @@ struct Picked {
 }
 
 impl Picked {
-    /// Any test of these kinds.
-    fn any(archive: &Archive, kinds: &[&str], rng: &mut ChaCha8Rng) -> Self {
+    /// Any test of these kinds; `None` if the archive has none of the kind that is drawn.
+    fn any(archive: &Archive, kinds: &[&str], rng: &mut ChaCha8Rng) -> Option<Self> {
         let suites: [&Suite; 3] = [&qbft::SUITE, &runners::SUITE, &data_types::SUITE];
         let kind = kinds.choose(rng).unwrap();
         let of_kind = |suite: &&Suite| -> Vec<String> {
             let paths = suite.paths(archive);
             paths.into_iter().filter(|path| path.contains(&format!("/{kind}_"))).collect()
         };
-        let (suite, paths) = suites
-            .into_iter()
-            .map(|suite| (suite, of_kind(&suite)))
-            .find(|(_, paths)| !paths.is_empty())
-            .unwrap();
+        let (suite, paths) =
+            suites.into_iter().map(|suite| (suite, of_kind(&suite))).find(|(_, paths)| !paths.is_empty())?;
         let vector = paths.choose(rng).unwrap().clone();
         let mut file: Value = serde_json::from_slice(archive.files.get(&vector).unwrap()).unwrap();
         let tests = file.as_object_mut().unwrap().remove("Tests");
         if let Some(Value::Array(mut tests)) = tests {
             let at = rng.random_range(0..tests.len());
             let outer = Some(file["Name"].as_str().unwrap().to_owned());
-            return Self { suite, vector, outer, test: tests.swap_remove(at) };
+            return Some(Self { suite, vector, outer, test: tests.swap_remove(at) });
         }
-        Self { suite, vector, outer: None, test: file }
+        Some(Self { suite, vector, outer: None, test: file })
     }
 
     fn name(&self) -> &str {
@@ -111,8 +108,10 @@ impl Picked {
     /// Whether all of its state is compared.
     fn has_whole_state(&self, archive: &Archive) -> bool {
         let outer = self.outer.as_deref();
-        let left_out = exceptions::left_out(archive.fork, outer, self.name()).next().is_some();
-        !left_out && !exceptions::stale_state(outer)
+        let left_out = exceptions::left_out(archive.edition, outer, self.name()).next().is_some();
+        let is_sign_only =
+            matches!(self.test["Runner"]["BaseRunner"]["RunnerRoleType"].as_u64(), Some(7 | 8));
+        !left_out && !is_sign_only && !exceptions::stale_state(outer)
     }
 }
 
@@ -175,7 +174,7 @@ fn a_changed_field_in_an_expected_state_is_noticed() {
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
-        let picked = Picked::any(archive, &WITH_STATE, &mut rng);
+        let Some(picked) = Picked::any(archive, &WITH_STATE, &mut rng) else { continue };
         if !picked.has_whole_state(archive) || picked.run(archive) != Outcome::Passed {
             continue;
         }
@@ -218,7 +217,7 @@ fn a_changed_code_is_noticed() {
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
-        let mut picked = Picked::any(archive, &WITH_CODE, &mut rng);
+        let Some(mut picked) = Picked::any(archive, &WITH_CODE, &mut rng) else { continue };
         if picked.test["AnyError"] == Value::Bool(true) || picked.run(archive) != Outcome::Passed {
             continue;
         }
@@ -263,7 +262,7 @@ fn a_changed_outcome_of_a_duty_is_noticed() {
     while left > 0 {
         let at = rng.random_range(0..archives.len());
         let archive = &mut archives[at];
-        let mut picked = Picked::any(archive, &kinds, &mut rng);
+        let Some(mut picked) = Picked::any(archive, &kinds, &mut rng) else { continue };
         if picked.run(archive) != Outcome::Passed {
             continue;
         }
