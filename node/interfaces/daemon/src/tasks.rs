@@ -8,7 +8,7 @@ pub(crate) mod next_sync_committee;
 pub(crate) mod observer_task;
 pub(crate) mod operator_task;
 pub mod remote_signer;
-mod schedule_change;
+pub(crate) mod schedule_change;
 pub mod spare_clients;
 pub mod standby_group;
 pub(crate) mod status_log;

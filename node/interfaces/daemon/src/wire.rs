@@ -19,7 +19,7 @@ use crate::control::server::{ControlServer, ExitCodeOf};
 use crate::lifecycle::Tasks;
 use crate::ports::Ports;
 use crate::setup::Setup;
-use crate::tasks::status_log;
+use crate::tasks::{schedule_change, status_log};
 use crate::{events, slashings};
 
 /// A node that has opened nothing but its HTTP ports.
@@ -97,12 +97,16 @@ async fn start_tasks(
 
     // Duties' inputs.
     let (registry, follower) = wiring.open_registry(keys.remote.clone(), signing.as_ref()).await?;
+    crate::retired::discard_shares(&setup.config.data_dir, keys.remote.as_deref());
     let (checkpoints, follower) = wiring.start_checkpoints(&registry, follower)?;
     let journal = wiring.start_journal(&registry, opened.receivers);
     let p2p = wiring.start_network(journal.exporter).await?;
     let known =
         wiring.start_monitors(&registry, &p2p.network, keys.remote, checkpoints, journal.dropped_traces);
     wiring.tasks.start_cancellable("registry", follower.run().err_into());
+    let restart =
+        schedule_change::run(node.beacon.clone(), Arc::clone(wiring.clock.rules()), registry.sets());
+    wiring.tasks.start_cancellable("fork watch", restart);
     wiring.start_bookkeeping(&known, opened.stakes);
     if let Some(signing) = &signing {
         wiring.start_justified_epoch_loop(signing);

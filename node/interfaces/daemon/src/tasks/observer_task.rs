@@ -12,10 +12,9 @@ use registry::Registry;
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
-use types::{ChainRules, OperatorId};
+use types::ChainRules;
 
 use crate::tasks::operator_task::{build_directory, task_exit_error, task_result, wait_for_sync};
-use crate::tasks::schedule_change;
 
 /// What an observer needs of the rest of the node.
 pub(crate) struct ObserverParts {
@@ -64,11 +63,10 @@ impl ObserverParts {
             "running as an observer; this node signs nothing"
         );
         let (surveyed, directories) = watch::channel(directory);
-        let (rules, pool) = (Arc::clone(&chain), CryptoPool::start()?);
         let parts = ObserverInputs {
-            rules,
-            pool,
-            beacon: beacon.clone(),
+            rules: chain,
+            pool: CryptoPool::start()?,
+            beacon,
             network,
             events,
             directories,
@@ -78,11 +76,9 @@ impl ObserverParts {
         };
         let observer = running.insert(spawn_blocking(|| Observer::start(parts)).await??);
         place.store(Some(observer.overview()));
-        let mut fork = std::pin::pin!(schedule_change::wait_for_restart(&beacon, &chain, OperatorId(0)));
         loop {
             tokio::select! {
                 task = observer.wait_for_task_exit() => return task_exit_error(task),
-                error = &mut fork => return Err(error),
                 changed = sets.changed() => if changed.is_err() { return Ok(()) },
             }
             let set = sets.borrow_and_update().clone();

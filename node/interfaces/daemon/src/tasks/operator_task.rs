@@ -21,7 +21,6 @@ use types::{Address, ChainRules, OperatorId};
 use vault::Vault;
 
 use crate::errors::decide;
-use crate::tasks::schedule_change;
 use crate::tasks::takeover::Takeover;
 
 /// Inputs of the operator service (the conductor).
@@ -99,7 +98,6 @@ async fn follow_registry(
     let set = sets.borrow_and_update().clone();
     let (mut builder, first) = build_directory(SnapshotBuilder::default(), set).await?;
     let (directories, followed) = watch::channel(first);
-    let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
     let parts = OperatorInputs {
         rules: parts.chain,
         identity: OperatorIdentity::new(id, parts.key).with_lease(parts.lease),
@@ -119,7 +117,6 @@ async fn follow_registry(
         exits,
         recipient_changes,
     };
-    let mut fork = std::pin::pin!(schedule_change::wait_for_restart(&beacon, &chain, id));
     let conductor = running.insert(start(parts).await?);
     let mut copies = conductor.duplicate_instance();
     let overview = conductor.overview();
@@ -141,7 +138,6 @@ async fn follow_registry(
             }
             task = conductor.wait_for_task_exit() => return task_exit_error(task),
             failed = &mut taking_over => return failed,
-            error = &mut fork => return Err(error),
             changed = sets.changed() => if changed.is_err() { return Ok(()) },
         }
         let set = sets.borrow_and_update().clone();

@@ -1,12 +1,16 @@
 //! Handles a beacon fork whose date or version changes while the node runs. With its startup rules, this
 //! process would sign nothing from the fork on, so it exits beforehand, for the service manager to restart it
-//! with the new ones.
+//! with the new ones. A node without duties does so too: Glamsterdam may move with Gloas, and its date
+//! decides which registrations are valid and which ids gossip messages have.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::bail;
 use beacon::{BeaconNodes, ForkNotice, ForkProblem};
 use common::time::unix_seconds;
+use registry::ValidatorSet;
+use tokio::sync::watch;
 use types::{ChainRules, OperatorId};
 
 /// Every operator has restarted this many epochs before the fork.
@@ -14,20 +18,21 @@ const MIN_EPOCHS_AHEAD: u64 = 2;
 /// Restarts are spread over this many epochs, so that a committee keeps its quorum.
 const SPREAD_EPOCHS: u64 = 16;
 
-/// Waits until it is time to restart, and returns the error that the node ends with. Waits for ever if no
-/// fork is changed.
-pub(crate) async fn wait_for_restart(
-    beacon: &BeaconNodes,
-    rules: &ChainRules,
-    own: OperatorId,
-) -> anyhow::Error {
+/// Fails when it is time to restart, which ends the node. Runs for ever if no fork is changed.
+pub(crate) async fn run(
+    beacon: BeaconNodes,
+    rules: Arc<ChainRules>,
+    sets: watch::Receiver<Arc<ValidatorSet>>,
+) -> anyhow::Result<()> {
     let slot = Duration::from_millis(rules.network.slot_millis());
     let epoch_seconds = rules.network.slot_millis().saturating_mul(rules.network.slots_per_epoch()) / 1_000;
     loop {
         let now = unix_seconds();
+        // A node whose operator is not registered, or not known yet, takes the last turn.
+        let own = sets.borrow().own_operator.unwrap_or(OperatorId(0));
         let due = |notice: &ForkNotice| is_due(notice, own, epoch_seconds, now);
         if let Some(notice) = beacon.fork_notices().into_iter().find(due) {
-            return anyhow!("{notice}. The node is exiting so that its service manager restarts it");
+            bail!("{notice}. The node is exiting so that its service manager restarts it");
         }
         tokio::time::sleep(slot).await;
     }
