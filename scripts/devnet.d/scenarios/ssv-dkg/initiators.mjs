@@ -3,14 +3,17 @@ import { readFileSync, readdirSync } from "node:fs";
 import path from "node:path";
 import { capture, outputOf } from "../../lib/command.mjs";
 import { rpc } from "../../lib/http.mjs";
-import { AUTHORITIES, ssvDkg } from "./servers.mjs";
+import { ssvDkg } from "./networks.mjs";
+import { AUTHORITIES } from "./servers.mjs";
 /** @import { Network } from "../../network/network.mjs" */
+/** @import { PlayedNetwork } from "./networks.mjs" */
 /** @import { Program } from "./servers.mjs" */
 
 /**
  * A ceremony that is asked for. Files are named from the folder `ceremonies` on, as ssv-dkg takes none outside its working folder.
  * @typedef {object} Request
  * @property {"init" | "resign" | "reshare"} verb
+ * @property {PlayedNetwork} network
  * @property {string} operatorsFile
  * @property {number[]} operators
  * @property {number[]} [newOperators]
@@ -25,12 +28,10 @@ import { AUTHORITIES, ssvDkg } from "./servers.mjs";
 
 /**
  * `ping` returns how many operators are ready and connected to their execution client.
- * @typedef {{ ping: (net: Network, operatorsFile: string) => Promise<number>, hold: (net: Network, request: Request) => Promise<void> }} Initiator
+ * @typedef {{ ping: (net: Network, request: Request) => Promise<number>, hold: (net: Network, request: Request) => Promise<void> }} Initiator
  */
 
 export const OWNER = 9;
-/** ssv-dkg knows only public chains. Nothing of this one is used but its fork version. */
-const NETWORK = "hoodi";
 const TIMEOUT_MILLIS = 150_000;
 
 /** @param {Request} request */
@@ -39,13 +40,16 @@ export const isCompounding = ({ gwei }) => gwei > 32e9;
 /** @param {Network} net */
 const inFolder = ({ layout }) => ({ cwd: layout.path("ceremonies"), timeoutMillis: TIMEOUT_MILLIS });
 
-/** @param {Request} request */
-const sharedArgs = (request) => ["--network", NETWORK, "--owner", request.owner, "--amount", String(request.gwei), ...(isCompounding(request) ? ["--compounding"] : [])];
+/**
+ * @param {Program} program
+ * @param {Request} request
+ */
+const sharedArgs = (program, request) => ["--network", request.network[program], "--owner", request.owner, "--amount", String(request.gwei), ...(isCompounding(request) ? ["--compounding"] : [])];
 
 /** @type {Initiator} */
 const capstan = {
-  async ping(net, operatorsFile) {
-    const printed = await outputOf(net.program, ["dkg", "ping", "--operators-file", operatorsFile, "--ca-file", AUTHORITIES, "--json"], inFolder(net));
+  async ping(net, { network, operatorsFile }) {
+    const printed = await outputOf(net.program, ["dkg", "ping", "--network", network.Capstan, "--operators-file", operatorsFile, "--ca-file", AUTHORITIES, "--json"], inFolder(net));
     /** @type {{ operators: { is_chain_connected: boolean }[] }} */
     const { operators } = JSON.parse(printed);
     return operators.filter((operator) => operator.is_chain_connected).length;
@@ -54,7 +58,7 @@ const capstan = {
   async hold(net, request) {
     const { verb, operatorsFile, operators, newOperators, validators, proofs, withdrawal, nonce, out } = request;
     const args = [
-      ...["dkg", verb, ...sharedArgs(request), "--operators", operators.join(), "--operators-file", operatorsFile, "--ca-file", AUTHORITIES],
+      ...["dkg", verb, ...sharedArgs("Capstan", request), "--operators", operators.join(), "--operators-file", operatorsFile, "--ca-file", AUTHORITIES],
       ...["--withdrawal", withdrawal, "--first-nonce", String(nonce), "--out", out],
       // No contract runs here that could confirm the keys.
       ...(verb === "resign" ? [] : ["--trust-operators-file"]),
@@ -69,7 +73,7 @@ const capstan = {
 
 /** @type {Initiator} */
 const reference = {
-  async ping(net, operatorsFile) {
+  async ping(net, { operatorsFile }) {
     const { code, stderr } = await capture(ssvDkg(), ["ping", "--operatorsInfoPath", operatorsFile], inFolder(net));
     if (code !== 0) throw new Error(`ssv-dkg ping ended with ${code}: ${stderr.trim()}`);
     return stderr.split("\n").filter((line) => /healthy.* and connected/.test(line)).length;
@@ -78,7 +82,7 @@ const reference = {
   async hold(net, request) {
     const { verb, operatorsFile, operators, newOperators, validators, proofs, owner, withdrawal, nonce, out } = request;
     const args = [
-      ...[...sharedArgs(request), "--operatorIDs", operators.join(), "--operatorsInfoPath", operatorsFile, "--withdrawAddress", withdrawal, "--nonce", String(nonce)],
+      ...[...sharedArgs("ssv-dkg", request), "--operatorIDs", operators.join(), "--operatorsInfoPath", operatorsFile, "--withdrawAddress", withdrawal, "--nonce", String(nonce)],
       ...["--outputPath", out, "--logFilePath", `${out}.log`, "--logLevel", "info"],
       ...(newOperators ? ["--newOperatorIDs", newOperators.join()] : []),
       ...(proofs ? ["--proofsFilePath", proofs] : ["--validators", String(validators)]),

@@ -1,11 +1,11 @@
 // Key ceremonies with the real ssv-dkg on either side, and in committees of both programs.
 import { readFileSync } from "node:fs";
-import { outputOf } from "../../lib/command.mjs";
 import { rpc } from "../../lib/http.mjs";
 import { needsIsolation } from "../../lib/isolation.mjs";
 import { CEREMONY } from "../../lib/plans.mjs";
 import { INITIATORS, OWNER, isCompounding, verified } from "./initiators.mjs";
-import { ssvDkg, writeOperatorsFile } from "./servers.mjs";
+import { playedNetwork, ssvDkg, ssvDkgVersion } from "./networks.mjs";
+import { writeOperatorsFile } from "./servers.mjs";
 /** @import { DepositEntry, Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Request } from "./initiators.mjs" */
@@ -44,15 +44,16 @@ function claimCeremony(net, { title, initiator, request, before }) {
     const read = (name) => readFileSync(net.layout.path("ceremonies", folder, name), "utf8");
     /** @type {DepositEntry[]} */
     const deposits = JSON.parse(read("deposit_data.json"));
-    /** @type {{ shares: { payload: { operatorIds: number[] } }[] }} */
-    const { shares } = JSON.parse(read("keyshares.json"));
+    /** @type {{ version: string, shares: { payload: { operatorIds: number[] } }[] }} */
+    const { version, shares } = JSON.parse(read("keyshares.json"));
     const credentials = `${isCompounding(request) ? "02" : "01"}${"00".repeat(11)}${request.withdrawal.slice(2)}`;
     const committee = (request.newOperators ?? request.operators).join();
     const right = deposits.filter((deposit, at) => deposit.amount === request.gwei && deposit.withdrawal_credentials === credentials && shares[at]?.payload.operatorIds.join() === committee);
     const keys = deposits.map(({ pubkey }) => pubkey).join();
     const isSame = keys === (before?.keys ?? keys);
-    const measured = `${right.length} of ${request.validators} validators with operators ${committee}${isSame ? "" : ", but other keys"}, in ${Math.round((Date.now() - began) / 1000)} s`;
-    return net.report.check(claim, right.length === request.validators && isSame, measured) ? { keys, proofs: `${folder}/proofs.json` } : null;
+    const measured = `${right.length} of ${request.validators} validators with operators ${committee} in a file ${version}${isSame ? "" : ", but other keys"}, in ${Math.round((Date.now() - began) / 1000)} s`;
+    const isRight = right.length === request.validators && isSame && version === request.network.fileVersion;
+    return net.report.check(claim, isRight, measured) ? { keys, proofs: `${folder}/proofs.json` } : null;
   });
 }
 
@@ -65,7 +66,7 @@ async function claimPairing(net, { title, initiator, request }) {
   const { report, plan } = net;
   const claim = `${title}: ping finds all ready`;
   await report.attempt(claim, async () => {
-    const ready = await INITIATORS[initiator].ping(net, request.operatorsFile);
+    const ready = await INITIATORS[initiator].ping(net, request);
     report.check(claim, ready === plan.operators.length, `${ready} of ${plan.operators.length}`);
   });
   const first = await claimCeremony(net, { title, initiator, request });
@@ -79,14 +80,15 @@ async function claimPairing(net, { title, initiator, request }) {
 /** @param {Network} net */
 export async function runSsvDkg(net) {
   const { layout, plan, report } = net;
-  report.section(`ceremonies with ssv-dkg ${(await outputOf(ssvDkg(), ["version"])).trim()}`);
+  report.section(`ceremonies with ssv-dkg ${await ssvDkgVersion()}`);
+  const network = await playedNetwork();
   /** @type {string[]} */
   const accounts = await rpc(layout.executionUrl, "eth_accounts");
   /** @param {[Program, Operators]} pairing */
   const asking = ([initiator, operators]) => {
     const operatorsFile = writeOperatorsFile(layout, operators);
     /** @type {Request} */
-    const request = { verb: "init", operatorsFile, operators: [1, 2, 3, 4], validators: 2, owner: accounts[OWNER], withdrawal: WITHDRAWAL, gwei: 32e9, nonce: 0, out: `${initiator}-asks-${operators}` };
+    const request = { verb: "init", network, operatorsFile, operators: [1, 2, 3, 4], validators: 2, owner: accounts[OWNER], withdrawal: WITHDRAWAL, gwei: 32e9, nonce: 0, out: `${initiator}-asks-${operators}` };
     return { title: `${initiator} asks ${operators} operators`, initiator, request };
   };
   // Side by side: an operator of ssv-dkg spends twenty seconds of each ceremony waiting.

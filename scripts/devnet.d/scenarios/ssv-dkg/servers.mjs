@@ -1,12 +1,11 @@
 // Each operator twice with one key, once as Capstan and once as ssv-dkg. Owners' signatures are checked at an execution client; no other chain runs.
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import path from "node:path";
-import { givenProgram } from "../../lib/given.mjs";
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { waitFor } from "../../lib/wait.mjs";
 import { CERTIFICATE, authoritiesFile, createCertificates, startCeremonyServer } from "../../network/setup/ceremony.mjs";
 import { accepts } from "../../network/setup/consensus.mjs";
 import { anvil, writeAccountKeys } from "../../network/setup/execution.mjs";
 import { createKeys } from "../../network/setup/operators.mjs";
+import { playNetwork, publicKeyOf, ssvDkg } from "./networks.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -15,8 +14,6 @@ import { createKeys } from "../../network/setup/operators.mjs";
 
 /** In the folder `ceremonies`: the certificates of all operators. */
 export const AUTHORITIES = "certificates.pem";
-
-export const ssvDkg = () => givenProgram("CAPSTAN_SSV_DKG", "ssv-dkg 3.1");
 
 /**
  * No node runs, so ssv-dkg has the port of its API.
@@ -33,10 +30,8 @@ const portOf = (layout, program, operator) => layout.ports(operator)[program ===
  */
 export function writeOperatorsFile(layout, operators) {
   const listed = layout.plan.operators.map((id) => {
-    /** @type {{ pubkey: string }} */
-    const { pubkey } = JSON.parse(readFileSync(path.join(layout.operatorDir(id), "operator.json"), "utf8"));
     const ofMixed = id % 2 === 1 ? "Capstan" : "ssv-dkg";
-    return { id, public_key: pubkey, ip: `https://127.0.0.1:${portOf(layout, operators === "mixed" ? ofMixed : operators, id)}` };
+    return { id, public_key: publicKeyOf(layout, id), ip: `https://127.0.0.1:${portOf(layout, operators === "mixed" ? ofMixed : operators, id)}` };
   });
   const file = `${operators}.json`;
   writeFileSync(layout.path("ceremonies", file), JSON.stringify(listed));
@@ -55,6 +50,7 @@ export async function startServers({ layout, processes, capstan }, { step }) {
   await createCertificates(layout);
   mkdirSync(layout.path("ceremonies"));
   copyFileSync(authoritiesFile(layout), layout.path("ceremonies", AUTHORITIES));
+  await playNetwork(layout);
   for (const operator of operators) {
     const port = portOf(layout, "ssv-dkg", operator);
     processes.start(`ssv-dkg-${operator}`, {
