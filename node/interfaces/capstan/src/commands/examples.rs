@@ -111,6 +111,7 @@ Examples:
 pub(crate) const DKG_RESIGN: &str = "\
 A registration is signed for one nonce of its owner. If that nonce has been used, or the deposit
 data must change, the operators sign again with their existing shares.
+That also turns shares from before the fork Glamsterdam into ones that nodes take after it.
 
 Without the owner's signature, the command prints the text to sign and contacts no operator. If the
 owner is a contract, the operators ask that contract to validate the signature.
@@ -141,4 +142,4 @@ Each response must be signed with the operator's key from the file. The exit cod
 operator is not ready.
 
 Example:
-  capstan dkg ping --operators-file operators_info.json --operators 1,2,3,4";
+  capstan dkg ping --network hoodi --operators-file operators_info.json --operators 1,2,3,4";

@@ -45,7 +45,8 @@ pub enum LayoutError {
     Unconfirmed { expected: u64, why: String },
     #[error(
         "the fork Glamsterdam is too near: the registration may land up to {} from now, and nodes skip shares without proofs \
-         from {} on. Wait until the chain has reached that time, then {SPLIT_AGAIN}",
+         from {} on. Wait until the chain has reached that time, then make new shares with `capstan validator split` (and \
+         --moving for a move), or with a ceremony (`capstan dkg resign` for existing keys)",
         span(*.within), date(*.fork)
     )]
     Near { fork: u64, within: Duration },

@@ -1,5 +1,8 @@
 //! Nobody pays for shares that land on the wrong side of the fork Glamsterdam.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use common::time::unix_seconds;
 use serde_json::{Value, json};
 use staking::{
@@ -112,7 +115,7 @@ async fn a_call_that_may_land_after_the_fork_is_refused() {
     let tomorrow = world.forking_at(now + DAY).await;
     let two = split_as(&tomorrow, &spread, &[1, 2]).await.unwrap();
     let mut patient = signing(1);
-    patient.wait = std::time::Duration::from_hours(13);
+    patient.wait = Duration::from_hours(13);
     assert!(matches!(refusal(register(&tomorrow, &two, patient).await), LayoutError::Near { .. }));
 
     let dir = tempfile::tempdir().unwrap();
@@ -180,6 +183,32 @@ async fn no_batch_is_sent_once_the_fork_has_come_near() {
     assert!(matches!(refusal(register(&staking, &shares, signing(1)).await), LayoutError::Near { .. }));
     assert_eq!(world.block(), before + 1);
     assert_eq!(faults(&staking, &shares).await[0], None);
+}
+
+#[derive(Default)]
+struct Notes(parking_lot::Mutex<String>);
+
+impl staking::Reporter for Notes {
+    fn note(&self, text: std::fmt::Arguments<'_>) {
+        self.0.lock().push_str(&text.to_string());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pending_registration_is_not_sped_up_near_the_fork_but_must_be_cancelled() {
+    let world = World::with_operators(4).await;
+    let shares = world.split(&[1]).await;
+    world.anvil.rpc.call("evm_setAutomine", &json!([false]));
+    let mut impatient = signing(1);
+    impatient.wait = Duration::ZERO;
+    register(&world.staking().await, &shares, impatient.clone()).await.unwrap_err();
+
+    let notes = Arc::new(Notes::default());
+    let near = world.forking_at(unix_seconds() + 200).await.with_reporter(Arc::<Notes>::clone(&notes));
+    impatient.replace_pending = true;
+    assert!(matches!(refusal(register(&near, &shares, impatient).await), LayoutError::Near { .. }));
+    let told = notes.0.lock().clone();
+    assert!(told.contains("cancel it with your wallet"), "{told}");
 }
 
 /// A beacon chain in epoch 100, with this date for Gloas and this finalized epoch.
