@@ -32,6 +32,33 @@ async fn run(world: &World, words: &str, out: &str) -> anyhow::Result<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn shares_from_before_the_fork_are_registered_after_it_once_they_are_resigned() {
+    let world = World::with_operators(4).await;
+    let stop = CancellationToken::new();
+    let _guard = stop.clone().drop_guard();
+    let mut committee = "--operators 1,2,3,4".to_owned();
+    for (id, key) in (1..=4).zip(OPERATORS.iter()) {
+        let url = operator(id, &key.to_pem(), &world.url, world.path(&format!("results-{id}")), &stop).await;
+        committee = format!("{committee} --operator-url {id}={url}");
+    }
+    let old = run(&world, &format!("init {committee} --validators 2"), "old").await.unwrap();
+    let network = fs::read_to_string(world.path("network.toml")).unwrap();
+    world.write("network.toml", &format!("genesis_time = 1\n{network}[forks]\nglamsterdam = 0\n"), 0o644);
+    fs::copy(old.join("keyshares.json"), world.path("old.json")).unwrap();
+    let error = world.register("old.json").await.unwrap_err().to_string();
+    assert!(error.contains("capstan dkg resign"), "{error}");
+
+    let proofs = old.join("proofs.json");
+    let key = world.path("signer-1");
+    let words =
+        format!("resign {committee} --proofs {} --signer-key-file {}", proofs.display(), key.display());
+    let new = run(&world, &words, "new").await.unwrap();
+    fs::copy(new.join("keyshares.json"), world.path("new.json")).unwrap();
+    world.register("new.json").await.unwrap();
+    assert_eq!(keyshares::Keyshares::read(&world.path("new.json")).unwrap().version(), "v2.0.0");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_chain_knows_the_operators_and_takes_their_keys() {
     let world = World::with_operators(5).await;
     let stop = CancellationToken::new();
