@@ -2,7 +2,10 @@
 
 #![cfg(test)]
 
+mod agreement;
 mod floors;
 mod handover;
 mod rounds;
 mod search;
+#[path = "../../../rules/duty/tests/common/tag.rs"]
+mod tag;

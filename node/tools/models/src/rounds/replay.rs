@@ -5,8 +5,6 @@ mod deal;
 #[allow(dead_code, reason = "a proposal needs only its duty")]
 #[path = "../../../../rules/duty/tests/common/duties.rs"]
 mod duties;
-#[path = "../../../../rules/duty/tests/common/tag.rs"]
-mod tag;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, LazyLock};
@@ -29,11 +27,11 @@ use types::{
 
 use self::deal::{Dealt, deal};
 use self::duties::{SLOT, entry};
-use self::tag::{Tag, signed_by};
 use super::machine::{Input, Machine, Said, Words};
 use super::node::CHAIN;
 use super::{LEADER, Rounds};
 use crate::search::{Trace, readable};
+use crate::tag::{Tag, signed_by};
 
 const BLOCK: &[u8] = include_bytes!("../../../../rules/types/src/beacon/block/fixtures/capella.ssz");
 /// Where a block's state root begins.
@@ -88,7 +86,11 @@ impl Operators {
                 beacon_fork: BeaconFork::Capella,
                 proposal_form: ProposalForm::Blinded,
                 selection: Arc::new(NoSelection),
-                facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+                facts: ValueCheckContext {
+                    current_epoch: Epoch(1),
+                    highest_block: Some(Slot(40)),
+                    fee_recipient: None,
+                },
             };
             let plan = DutySpec::Proposal(entry(BeaconRole::Proposer, VALIDATOR, DEALT.public_keys[0]));
             let runner = Runner::new(setup, plan, PreviousDuty::default()).unwrap();
