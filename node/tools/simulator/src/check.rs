@@ -57,7 +57,8 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 49] = [
+const NEEDS: [(&str, &[&str]); 50] = [
+    ("other-instance-justifies", &["OtherInstance"]),
     ("second-request-outwaits-go-nodes", &["BeaconSwitched", "Silent", r#""Go""#]),
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),

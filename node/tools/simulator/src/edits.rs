@@ -191,6 +191,14 @@ pub const DEFECTS: &[Defect] = &[
         is_masked: false,
     },
     Defect {
+        name: "other-instance-justifies",
+        rule: "justification",
+        file: "rules/qbft/src/instance.rs",
+        sound: "message.qbft_message().message_id() == Some(self.state.id)",
+        broken: "true",
+        is_masked: false,
+    },
+    Defect {
         name: "round-change-forgets-prepared",
         rule: "justification",
         file: "rules/qbft/src/create.rs",
@@ -744,6 +752,14 @@ pub const DEFECTS: &[Defect] = &[
         file: "orchestration/operator/src/committee/blocks/watch.rs",
         sound: "claims.wrong_fee_recipient(&owed_to)",
         broken: "None",
+        is_masked: false,
+    },
+    Defect {
+        name: "stranger-in-a-bid-signed",
+        rule: "blocks",
+        file: "rules/duty/src/runner/proposal_check.rs",
+        sound: "fee_recipient != Some(bid.fee_recipient)",
+        broken: "false",
         is_masked: false,
     },
     Defect {

@@ -287,7 +287,10 @@ impl Day<'_> {
         let lag = self.lag(operator);
         if self.is_dead(operator) || self.has_throughout(operator, gives_no_block) {
             Offer::Nothing
-        } else if matches!(conduct, Some(Conduct::TwoProposals | Conduct::WrongJustification)) {
+        } else if matches!(
+            conduct,
+            Some(Conduct::TwoProposals | Conduct::WrongJustification | Conduct::OtherInstance)
+        ) {
             Offer::Harmful
         } else if conduct == Some(Conduct::OldParent) || lag.is_some_and(|lag| lag >= KNOWN_LAG) {
             Offer::OldParent

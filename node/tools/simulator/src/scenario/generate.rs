@@ -49,6 +49,12 @@ impl Scenario {
         if scenario.setups.is_empty() {
             scenario.choose_payloads(dice);
         }
+        // One kind of lie with two sources: forged messages, or those of other duties.
+        for traitor in &mut scenario.traitors {
+            if traitor.conduct == Conduct::WrongJustification && dice.one_in(2) {
+                traitor.conduct = Conduct::OtherInstance;
+            }
+        }
         scenario
     }
 
@@ -265,8 +271,23 @@ impl Scenario {
                     ms: fails..fails + 4_000,
                 });
             }
+            15 => self.lend_round_changes(slot),
             _ => {}
         }
+    }
+
+    /// The vote of a slot goes into its second round. A traitor leads that round, also of the aggregate that follows.
+    fn lend_round_changes(&mut self, slot: u64) {
+        self.boole = Activation::Never;
+        let [first, second] = [0, 1].map(|later| (self.slot(slot).get() + later) % self.size + 1);
+        self.add(slot, 1, Kind::Aggregate);
+        self.traitors = vec![Traitor { operator: second, conduct: Conduct::OtherInstance }];
+        let start = slot * SLOT_MS;
+        self.incidents.push(Incident {
+            fault: Fault::Mute,
+            operators: vec![first],
+            ms: start..start + 5_900,
+        });
     }
 
     /// Nobody hears a quorum when two exits are signed, or the chain refuses them until they are due for repetition.

@@ -190,6 +190,8 @@ pub enum Conduct {
     BadSignatures,
     BadSignatureForOne,
     WrongJustification,
+    /// Its justifications are what honest operators signed for other duties of the slot.
+    OtherInstance,
     Replay,
     ForgedDecided,
     Flood,

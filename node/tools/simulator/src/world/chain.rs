@@ -59,9 +59,11 @@ pub fn rules(scenario: &Scenario) -> ChainRules {
         genesis_fork_version: Default::default(),
     };
     let beacon = BeaconSpec::new(&config, genesis).expect("a valid chain");
-    let (distance, boole) = (scenario.chain.follow_distance, epoch(scenario.boole));
+    let distance = scenario.chain.follow_distance;
+    let boole = epoch(scenario.boole);
+    let glamsterdam = epoch(scenario.gloas);
     let network = NetworkRules::from_toml(&format!(
-        "{NETWORK}follow_distance = {distance}\n{DOMAINS}\n[forks]\nboole = {boole}\n"
+        "{NETWORK}follow_distance = {distance}\n{DOMAINS}\n[forks]\nboole = {boole}\nglamsterdam = {glamsterdam}\n"
     ));
     ChainRules::new(Arc::new(network.expect("a valid network")), Arc::new(beacon))
         .expect("they fit each other")

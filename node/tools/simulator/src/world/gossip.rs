@@ -5,7 +5,7 @@ use std::hash::Hash;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use types::{Decode, MsgType, QbftMessage, QbftMessageType, RunnerRole, SignedSsvMessage};
+use types::{Decode, MsgType, QbftMessage, QbftMessageType, RunnerRole, SignedSsvMessage, Slot};
 
 use super::{CLOCK_SPREAD, World, now_ms, with};
 use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
@@ -61,6 +61,16 @@ impl Gossip {
     pub fn unhelped_by(&self, message: usize) -> Hosts {
         let Message { id, reached, .. } = self.messages[message];
         if id.role() == RunnerRole::VoluntaryExit { reached } else { EVERYBODY }
+    }
+
+    /// The consensus messages of all duties of a slot, as far as they were sent within the last two slots.
+    pub fn recent_steps(&self, slot: Slot) -> Vec<(SignedSsvMessage, QbftMessage)> {
+        let recent = self.messages.iter().rev().take_while(|it| it.first_sent_ms + 2 * SLOT_MS >= now_ms());
+        recent
+            .filter_map(|message| SignedSsvMessage::from_ssz_bytes(&message.data).ok())
+            .filter_map(|signed| consensus_step(&signed.ssv_message).map(|step| (signed, step)))
+            .filter(|(_, step)| step.height == slot)
+            .collect()
     }
 
     /// A host's process has ended.

@@ -1,11 +1,13 @@
 //! Traitors run the product like everybody, and this stands between their nodes and the network. They share their keys with each other.
 
+use std::collections::BTreeMap;
+
 use network::Topic;
 use types::consensus_data::ProposerConsensusData;
 use types::message::full_data_root;
 use types::{
     ByteList, DataVersion, Decode, Encode, List, OperatorId, PartialSignatureMessages, QbftMessage,
-    QbftMessageType as Step, Root, Round, RunnerRole, SignedSsvMessage, SsvMessage,
+    QbftMessageType as Step, Root, Round, RunnerRole, SignedSsvMessage, Slot, SsvMessage,
 };
 
 use super::gossip::{Delivery, EVERYBODY, Hosts, arrive_at, consensus_step};
@@ -38,6 +40,8 @@ impl World {
             (Conduct::TwoProposals, Some(step), Some(Step::Proposal)) => forger.propose_twice(step),
             (Conduct::TwoVotes, Some(step), Some(Step::Prepare | Step::Commit)) => forger.vote_twice(step),
             (Conduct::WrongJustification, Some(step), Some(_)) => forger.justify_wrongly(step),
+            (Conduct::OtherInstance, Some(step), Some(Step::Prepare)) => forger.borrow_round_changes(step),
+            (Conduct::OtherInstance, Some(step), Some(Step::RoundChange)) => forger.borrow_prepares(step),
             (Conduct::ForgedDecided, Some(step), Some(Step::Prepare)) => forger.forge_decision(step),
             (Conduct::Flood, Some(step), Some(Step::Prepare)) if step.round == Round::FIRST => {
                 forger.flood(step);
@@ -233,6 +237,62 @@ impl Forger<'_> {
             }
             Step::Commit | Step::Other(_) => self.send(self.original, draw(EVERYBODY), 0),
         }
+    }
+
+    /// A quorum for a step: the traitors' own messages, and what honest operators signed for other duties of the slot.
+    fn borrowed_quorum<const N: usize>(&self, step: &QbftMessage) -> Option<List<ByteList<N>, 13>> {
+        let mut by_signer = BTreeMap::new();
+        for (signed, other) in self.world.gossip.recent_steps(step.height) {
+            let is_alike = other == QbftMessage { identifier: other.identifier.clone(), ..step.clone() };
+            if is_alike && other.identifier != step.identifier {
+                by_signer.insert(signed.operator_ids[0].get(), signed);
+            }
+        }
+        by_signer
+            .extend(self.accomplices().into_iter().map(|signer| (signer, self.sign(step, &[signer], &[]))));
+        let members: Vec<_> =
+            self.committee().operators().filter_map(|member| by_signer.get(&member)).collect();
+        (members.len() >= self.committee().quorum())
+            .then(|| list(members.into_iter().map(|signed| bytes(signed.as_ssz_bytes()))))
+    }
+
+    /// The root and value of each proposal in a round of any duty of the slot.
+    fn proposals(&self, slot: Slot, round: Round) -> impl Iterator<Item = (Root, Vec<u8>)> + use<> {
+        let steps = self.world.gossip.recent_steps(slot).into_iter();
+        steps
+            .filter(move |(_, step)| step.msg_type == Step::Proposal && step.round == round)
+            .map(|(signed, step)| (step.root, signed.full_data.to_vec()))
+    }
+
+    /// Opens the next round of this duty as soon as another one has got there.
+    fn borrow_round_changes(&mut self, prepare: &QbftMessage) {
+        self.send(self.original, EVERYBODY, 0);
+        let next = prepare.round.next();
+        let changes = self.borrowed_quorum(&bare(prepare, Step::RoundChange, next, Root::ZERO));
+        let Some(round_change_justification) = changes else { return };
+        // Of other duties than votes, it knows no second value that passes the value check.
+        let value = if self.original.ssv_message.msg_id.role() == RunnerRole::Committee {
+            Some(self.other_value(prepare))
+        } else {
+            let mut proposals = self.proposals(prepare.height, prepare.round);
+            proposals.find(|(root, _)| *root == prepare.root).map(|(_, value)| value)
+        };
+        let Some(value) = value else { return };
+        let proposal = bare(prepare, Step::Proposal, next, prepare.root);
+        self.push(&QbftMessage { round_change_justification, ..proposal }, &value, EVERYBODY);
+    }
+
+    /// Claims to have prepared the value of another duty, if there is one with a quorum of prepares.
+    fn borrow_prepares(&mut self, change: &QbftMessage) {
+        let data_round = Round(change.round.0 - 1);
+        for (root, value) in self.proposals(change.height, data_round) {
+            let prepares = self.borrowed_quorum(&bare(change, Step::Prepare, data_round, root));
+            if let Some(round_change_justification) = prepares {
+                let claim = QbftMessage { root, data_round, round_change_justification, ..change.clone() };
+                return self.say(&claim, &value, EVERYBODY);
+            }
+        }
+        self.send(self.original, EVERYBODY, 0);
     }
 
     fn forge_decision(&mut self, step: &QbftMessage) {
