@@ -1,4 +1,5 @@
 // A registration with a share that one operator cannot decrypt.
+// Only before Glamsterdam: after it the share's proof would break too, and every node would skip the registration.
 import { readFileSync, writeFileSync } from "node:fs";
 import { bytesOf } from "../lib/hex.mjs";
 import { clustersOf } from "../lib/plans.mjs";
