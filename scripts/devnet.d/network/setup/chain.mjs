@@ -15,6 +15,7 @@ import { writeNetworkFile } from "./network-file.mjs";
 import { createKeys, operatorName, registerOnChain, writeConfigurations } from "./operators.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Processes } from "../../lib/processes.mjs" */
+/** @import { State } from "../../lib/types.mjs" */
 /** @import { BeaconOptions } from "./consensus.mjs" */
 /** @import { ExecutionClient } from "./execution.mjs" */
 
@@ -33,7 +34,7 @@ const READY_DEADLINE_MILLIS = 90_000;
  * @param {BeaconOptions} [input.beaconOptions]
  * @param {typeof startBeacons} [input.startNodes]
  * @param {ExecutionClient} [input.client] in the place of the plan's
- * @param {() => Promise<void>} [input.whenRegistered] what is done before the time of genesis is chosen
+ * @param {(clusters: State["clusters"]) => Promise<void>} [input.whenRegistered] what is done before the time of genesis is chosen
  */
 export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {}, startNodes = startBeacons, client, whenRegistered }) {
   const { plan } = layout;
@@ -79,7 +80,7 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
     beaconOptions = { ...beaconOptions, deposits };
   }
 
-  await whenRegistered?.();
+  await whenRegistered?.(clusters);
   if (behindSeconds > 0) await execution.catchUp(layout, processes, secondsPerSlot);
   const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds - behindSeconds;
   if (glamsterdamOf(plan) !== undefined) writeNetworkFile(layout, { contract, secondsPerSlot, genesisTime });

@@ -11,21 +11,21 @@ import { inWindow } from "../../lib/window.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
 import { splitByAnchor } from "./nodes.mjs";
 import { FORK_EPOCH, LAST_EPOCH, SPLIT } from "./plan.mjs";
-/** @import { Window } from "../../lib/types.mjs" */
+/** @import { State, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
 const NEW_RECIPIENT = `0x${"cd".repeat(20)}`;
 
 /** @param {Network} net */
-const senderOf = ({ layout, state }) => layout.sender(state.clusters[0].account);
+const senderOf = ({ layout, plan }) => layout.sender(plan.clusters[0].account);
 
 /**
- * Anchor splits a key, and our command registers the file.
+ * Before genesis Anchor splits a key, and our command registers the file.
  * @param {Network} net
- * @param {number} validator
+ * @param {State["clusters"]} clusters
  */
-export async function registerAnchorsFile(net, validator) {
-  const keyshares = await splitByAnchor(net, validator);
+export async function registerAnchorsFile(net, [cluster]) {
+  const keyshares = await splitByAnchor(net, cluster, { validator: SPLIT.byAnchor, nonce: clusterValidators(net.plan).length });
   await net.capstan.registerValidators({ ...senderOf(net), keyshares });
 }
 
@@ -34,7 +34,7 @@ export async function registerAnchorsFile(net, validator) {
  * @param {Network} net
  */
 async function claimFileRefused(net) {
-  const keyshares = await splitByAnchor(net, SPLIT.byCapstanAfterFork);
+  const keyshares = await splitByAnchor(net, net.state.clusters[0], { validator: SPLIT.byCapstanAfterFork, nonce: clusterValidators(net.plan).length + 1 });
   /** @type {{ version: string }} */
   const { version } = JSON.parse(readFileSync(keyshares, "utf8"));
   const answer = await net.capstan.registerValidators({ ...senderOf(net), keyshares }).then(() => "it was paid for", messageOf);
