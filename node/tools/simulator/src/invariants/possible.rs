@@ -254,15 +254,14 @@ impl Day<'_> {
         let known = epoch_start.saturating_sub(SLOTS_PER_EPOCH / 2);
         let reorg = scenario.reorg_of(slot);
         let known = reorg.map_or(known, |reorg| reorg.slot);
+        // And not before the registries have passed the start of the previous epoch, which fixes the fee recipient.
+        let cutoff = epoch_start.cast_signed() - SLOTS_PER_EPOCH.cast_signed();
+        let passed = (known..=slot).find(|now| scenario.chain.cursor(now.cast_signed()) > cutoff);
+        let Some(known) = passed else { return false };
         let signing = known * SLOT_MS..((known + 2) * SLOT_MS).min(self.window().end);
         let signs = |one: &u64| scenario.conduct(*one).is_none() && self.is_untroubled(*one, signing.clone());
-        // Operators that read a new fee recipient at that moment may sign different ones.
-        let is_split = scenario
-            .new_recipient
-            .is_some_and(|changed| (known..known + 2).contains(&scenario.chain.applied(changed)));
         let holds_them = can_tell_again && self.is_untroubled(operator, signing.start..self.window().end);
         (known + 1 < slot || reorg.is_some())
-            && !is_split
             && self.is_calm(&signing)
             && self.committee.operators().filter(signs).count() >= self.committee.quorum()
             && self.is_untroubled(operator, signing.clone())
