@@ -8,6 +8,7 @@
 mod fact;
 mod tail;
 mod view;
+mod withheld;
 
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
@@ -24,6 +25,7 @@ use types::rules::NetworkRules;
 pub use self::fact::Fact;
 use self::tail::{Block, Extent};
 use self::view::View;
+pub use self::withheld::Withheld;
 use crate::error::CheckpointError;
 use crate::file::{BUFFER, Head};
 
@@ -82,11 +84,11 @@ impl Archive {
     /// Opens the archive, even of a running node.
     ///
     /// # Errors
-    /// It is missing or unusable.
+    /// It is missing, unusable or [withheld](Withheld).
     pub fn read_only(data: &Path, rules: &NetworkRules) -> Result<Self, CheckpointError> {
         let archive = Self::open(data, rules);
         if archive.is_whole() {
-            Ok(archive)
+            archive.refuse_if_withheld().map(|()| archive)
         } else {
             Err(archive.view().err().unwrap_or(CheckpointError::NotKept))
         }
@@ -100,7 +102,7 @@ impl Archive {
         self.0.extent.lock().clone()
     }
 
-    /// Whether checkpoints can be written.
+    /// Whether it covers the history, so that checkpoints can be written unless they are [withheld](Withheld).
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.newest().is_some()
@@ -141,6 +143,7 @@ impl Archive {
     /// # Errors
     /// [`CheckpointError`]
     pub fn head(&self, block: u64) -> Result<Head, CheckpointError> {
+        self.refuse_if_withheld()?;
         let extent = self.extent().ok_or(CheckpointError::NotKept)?;
         let hashes = extent.hashes.iter().map(|(block, hash)| (*block, *hash));
         let known = hashes.chain(extent.end).chain(extent.base).find(|(number, _)| *number == block);

@@ -32,6 +32,12 @@ pub enum CheckpointError {
          versions did not store them). A node that serves checkpoints resyncs the contract's history to get the shares"
     )]
     NotKept,
+    /// The archive is [withheld](crate::Withheld).
+    #[error(
+        "no checkpoints for now: this node's registry was read under other rules, and is being read again (REGISTRY.md). Use another \
+         node, or try again later"
+    )]
+    OtherRules,
     /// This block has no checkpoint.
     #[error("no checkpoint available for block {0}: request one of the listed blocks")]
     Block(u64),

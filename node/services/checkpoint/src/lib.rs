@@ -25,7 +25,7 @@ mod file;
 mod proofs;
 mod rows;
 
-pub use archive::{Archive, Fact};
+pub use archive::{Archive, Fact, Withheld};
 pub use error::CheckpointError;
 pub use file::{Head, MAX_BYTES, Reader, verify, write, write_with_proofs};
 pub use proofs::{Coverage, ProofReader, ProofStore, Wanted, claimed_events, write_proof};

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use checkpoint::Withheld;
 use execution::BlockRef;
 use store::{Batch, RegistryTable};
 use types::PublicKeyBytes;
@@ -36,6 +37,9 @@ impl Keeper {
         if answer.is_ok() {
             self.update_memory(work, end);
             self.shares.settle(ours);
+            if self.reading.disputed.is_none() {
+                archiving::warn_on_error(self.archive.release(Withheld::Disputed));
+            }
         } else {
             self.reading = reading_before;
             if let Some(taken) = taken_before {
@@ -102,6 +106,9 @@ impl Keeper {
 
     /// Before the commit: the archive may be ahead of the cursor, but never behind.
     fn archive_blocks(&self, work: &PendingCommit, end: BlockRef) {
+        if self.reading.disputed.is_some() {
+            archiving::warn_on_error(self.archive.withhold(Withheld::Disputed));
+        }
         if work.may_lack_events {
             archiving::warn_on_error(self.archive.clear());
         } else if !work.has_own_archive {

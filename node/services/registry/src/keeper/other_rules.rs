@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use checkpoint::Withheld;
 use contracts_abi::RegistryEvent;
 use types::{Address, OperatorId, PublicKeyBytes};
 
 use super::proofs::{NextNonces, Verdicts};
 use super::work::PendingCommit;
-use super::{EventAt, EventBlock, Keeper, KeeperError, Report, Result};
+use super::{EventAt, EventBlock, Keeper, KeeperError, Report, Result, archiving};
 use crate::state::apply::{Applied, EventContext, apply};
 use crate::state::faults::ShareFault;
 use crate::state::receipts::Receipts;
@@ -61,7 +62,7 @@ impl Keeper {
                 set_validator(&mut state, row.key, None);
             }
         }
-        let is_exact = is_exact && self.archive.is_whole();
+        let is_exact = is_exact && self.archive.is_whole() && !self.archive.is_withheld(Withheld::Outdated);
         let reading = Some(Reading { has_checked_keys: true, is_exact, ..self.reading.clone() });
         self.correct_validators(&state, PendingCommit { reading, ..PendingCommit::default() })
     }
@@ -74,10 +75,10 @@ impl Keeper {
         let mut state = self.state.clone();
         if reading.disputed.take().is_some_and(|disputed| has_registration(disputed, blocks)) {
             reading.is_exact = false;
-            work.may_lack_events = true;
-            // The undo rows are of the wrong verdicts, so a reorg into these blocks takes a resync.
-            let cursor = self.cursor.map(|cursor| cursor.number);
-            work.forgotten = self.undo.keys().copied().filter(|number| Some(*number) != cursor).collect();
+            archiving::warn_on_error(self.archive.withhold(Withheld::Outdated));
+            // The undo rows are of the wrong verdicts, so a reorg of any of these events takes a resync.
+            let last = blocks.last().map(|block| block.block.number);
+            work.forgotten = self.undo.keys().copied().filter(|number| Some(*number) < last).collect();
             blocks.iter().flat_map(EventBlock::decoded).rev().for_each(|event| take_back(&mut state, event));
             self.replay(&mut state, blocks, &mut work)?;
         }
@@ -100,6 +101,7 @@ impl Keeper {
                 let Some(event) = &at.event else { continue };
                 let applied = apply(state, event, &judge);
                 correct_entry(&mut activity, block, at, &applied);
+                self.end_rivalry(&applied.changes, block, work);
                 work.record_changes(
                     &applied.changes,
                     applied.secret.map_err(KeeperError::Arm)?,
@@ -112,15 +114,26 @@ impl Keeper {
         Ok(())
     }
 
+    /// A registration that was skipped after a checkpoint, and now counts, is no rival to later ones.
+    fn end_rivalry(&self, changes: &[Change], block: &EventBlock, work: &mut PendingCommit) {
+        let number = block.block.number;
+        let Some(taken) = self.unaudited_checkpoint().filter(|taken| taken.block < number) else { return };
+        for change in changes {
+            if let Change::Validator(Changed { key, before: None, after: Some(row) }) = change {
+                work.taken.get_or_insert_with(|| taken.clone()).word.remove_rival(key, row.owner, number);
+            }
+        }
+    }
+
     /// Commits the validators and shares of `state` at the cursor.
     fn correct_validators(&mut self, state: &State, mut work: PendingCommit) -> Result<Report> {
         let Some(end) = self.cursor else { return Ok(work.report) };
         let (mut changes, difference) = self.changes_to(state);
         changes.retain(|change| matches!(change, Change::Validator(_) | Change::Share(_)));
         work.changes = changes;
-        // The archive has the old verdicts, so it goes.
-        work.may_lack_events |= !work.changes.is_empty();
-        work.has_own_archive = !work.may_lack_events;
+        if !work.changes.is_empty() {
+            archiving::warn_on_error(self.archive.withhold(Withheld::Outdated));
+        }
         let activity = work.activity.as_ref().unwrap_or(&self.activity);
         work.activity = Some(self.activity.replaced_by(activity, difference.repair(end)));
         self.replace_state(&mut work, end, self.proven)?;
