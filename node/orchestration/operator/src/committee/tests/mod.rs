@@ -104,7 +104,7 @@ const MEMBERS: [u64; 4] = [1, 2, 3, 4];
 const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
 
 /// The forks up to Gloas.
-const TO_GLOAS: [u64; 7] = [1, 2, 3, 4, 5, 6, 7];
+pub(crate) const TO_GLOAS: [u64; 7] = [1, 2, 3, 4, 5, 6, 7];
 
 /// A chain that is a thousand slots old.
 pub(crate) fn chain() -> Arc<ChainRules> {
@@ -112,7 +112,7 @@ pub(crate) fn chain() -> Arc<ChainRules> {
 }
 
 /// The same with the forks from Altair on in these epochs.
-fn chain_of(epochs: &[u64]) -> Arc<ChainRules> {
+pub(crate) fn chain_of(epochs: &[u64]) -> Arc<ChainRules> {
     let (network, genesis) = (NetworkRules::from_toml(LOCAL).unwrap(), unix_millis() / 1000 - 3000);
     Arc::new(chain_rules(network, genesis, Root::repeat_byte(9), epochs, &[]))
 }

@@ -101,6 +101,10 @@ async fn duties_go_on_until_it_begins() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_is_signed_ahead_for_a_fork_that_is_unknown() {
     let world = world_under(AHEAD).await;
+    world.registry.send_modify(|status| {
+        status.block_time = Some(u64::MAX);
+        status.recipients = Arc::new([].into_iter().collect());
+    });
     let network = &world.context.clock.rules().network;
     let duty_cache = DutyCache::default();
     let proposals = [AHEAD - 1, AHEAD].map(|epoch| {

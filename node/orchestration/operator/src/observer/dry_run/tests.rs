@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings};
+use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings, Validator, ValidatorStatus};
 use duty::LocalAttestationData;
 use duty::runner::{SignTask, Signable};
 use journal::DutyLog;
@@ -21,7 +21,7 @@ use validation::Content;
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::tests::submitted::in_form_of_phase0;
-use crate::committee::tests::{chain, nobody};
+use crate::committee::tests::{TO_GLOAS, chain, chain_of, nobody};
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::safety::freshness::tests::registry_synced_to;
@@ -135,15 +135,20 @@ struct World {
     judge: DryRunTask,
     key: PublicKeyBytes,
     slot: Slot,
+    registry: watch::Sender<registry::RegistryStatus>,
     _folder: tempfile::TempDir,
 }
 
 impl World {
     /// The last block that was read of the contract is so many seconds old.
     fn new(registry_age: u64) -> Self {
+        Self::on(&chain(), registry_age)
+    }
+
+    fn on(rules: &Arc<types::ChainRules>, registry_age: u64) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let (rules, folder) = (chain(), tempfile::tempdir().unwrap());
-        let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
+        let folder = tempfile::tempdir().unwrap();
+        let clock = Arc::new(SlotClock::new(Arc::clone(rules)));
         let mut directory = RegistrySnapshot::with_fee_recipient(Address::repeat_byte(1));
         let key = directory.own_validators().next().unwrap().public_key;
         let keys = Arc::new(qbft::CommitteeKeys::new(Default::default()));
@@ -155,6 +160,7 @@ impl World {
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
         let log = DutyLog::open(folder.path()).unwrap();
         let slot = clock.slot();
+        let (registry, freshness) = registry_synced_to(rules, Some(unix_millis() / 1_000 - registry_age));
         let node = Overview {
             clock,
             directory,
@@ -164,7 +170,7 @@ impl World {
             ledger,
             log,
             guards: Arc::default(),
-            freshness: registry_synced_to(&rules, Some(unix_millis() / 1_000 - registry_age)).1,
+            freshness,
             verdicts: Default::default(),
             drops: Default::default(),
             findings: ArcSwap::default(),
@@ -177,6 +183,7 @@ impl World {
             judge: DryRunTask::new(run, Arc::new(node), beacon, watch::channel(None).1),
             key,
             slot,
+            registry,
             _folder: folder,
         }
     }
@@ -316,6 +323,43 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
         compare(ValidatorRegistration { fee_recipient: RegistrySnapshot::PAYING_OWNER, ..ours }, true),
         refused
     );
+}
+
+#[tokio::test]
+async fn preferences_are_expected_with_the_fee_recipient_from_before_a_recent_change() {
+    let world = World::on(&chain_of(&TO_GLOAS), 0);
+    let node = &world.judge.node;
+    node.statuses.add(&[Validator {
+        public_key: world.key,
+        index: VALIDATOR,
+        status: ValidatorStatus::ActiveOngoing,
+        activation_epoch: Epoch(0),
+        exit_epoch: Epoch::FAR_FUTURE,
+    }]);
+    let duties = vec![ProposerDuty { public_key: world.key, validator_index: VALIDATOR, slot: world.slot }];
+    let duties = ProposerDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties };
+    node.duty_cache.put_preference_duties(node.clock.epoch_of(world.slot), duties);
+    assert!(world.judge.plan_slot(world.slot).plans.is_empty(), "without the history, nothing is compared");
+
+    let owner = RegistrySnapshot::PAYING_OWNER;
+    let change = (owner, node.clock.slot_start_ms(world.slot) / 1_000, Address::repeat_byte(1));
+    world.registry.send_modify(|status| status.recipients = Arc::new([change].into_iter().collect()));
+    let state = world.judge.plan_slot(world.slot);
+    assert_eq!(state.plans[&COMMITTEE].preferences[0].1.fee_recipient, owner);
+}
+
+#[tokio::test]
+async fn a_bid_cannot_be_judged_without_the_fee_recipient_of_its_cutoff() {
+    let world = World::on(&chain_of(&TO_GLOAS), 0);
+    let own = Arc::clone(world.judge.node.directory.load().own_validator(&world.key).unwrap());
+    let state = world.plan_slot(DutyPlan { own: [(VALIDATOR, own)].into(), ..world.plan() });
+    let id = id_of(RunnerRole::Proposer, &world.key);
+    let decision = || Decision { id, committee: COMMITTEE, round: Round(1), value: vec![1], millis: 0 };
+    world.judge.check_decision(&state, decision()).await;
+    assert_eq!(world.endings(), ["proposer excused waiting_period"]);
+    world.registry.send_modify(|status| status.recipients = Arc::new([].into_iter().collect()));
+    world.judge.check_decision(&state, decision()).await;
+    assert_eq!(world.endings(), ["proposer refused decided_value_refused"]);
 }
 
 #[tokio::test]
