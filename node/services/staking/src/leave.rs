@@ -13,6 +13,7 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::branches::SPLIT_RISK;
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
+use crate::chain::layout::deadline_mark;
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::{Error, Move, Result, Selected, Signing, Staking};
 
@@ -47,6 +48,8 @@ pub(crate) struct Departure<'a> {
     named: Vec<Selected>,
     caller: Caller<'a>,
     history: History,
+    /// The time from which calls that others sign must not be executed.
+    pub deadline: Option<u64>,
 }
 
 /// The result of an exit or a removal.
@@ -133,7 +136,7 @@ impl Staking {
         } else {
             registry.current_history(&caller, &[], Proof::None).await?
         };
-        Ok(Departure { leaving, named: named.to_vec(), caller, history })
+        Ok(Departure { leaving, named: named.to_vec(), caller, history, deadline: None })
     }
 
     /// Sends the exits or removals; also begins a move.
@@ -142,7 +145,7 @@ impl Staking {
         departure: Departure<'_>,
         moving: Option<Move>,
     ) -> Result<ValidatorsLeft> {
-        let Departure { leaving, named, caller, history } = departure;
+        let Departure { leaving, named, caller, history, deadline } = departure;
         let (registry, Leaving { work, operators, allow_live, .. }) = (&self.registry, leaving);
         let registered = filter_registered(work, registry, caller.account, &history, &named).await?;
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
@@ -169,7 +172,8 @@ impl Staking {
             .clamp(1, MAX_VALIDATORS);
         let batches = batches(&clusters, size);
         let action = |n: usize, of| {
-            Action::new(work.describe(&batches[n]), build_call(work, &batches[n].validators, of))
+            let what = format!("{}{}", work.describe(&batches[n]), deadline_mark(deadline));
+            Action::new(what, build_call(work, &batches[n].validators, of))
         };
         let count = work.count_in_one_run(&caller, &batches);
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;

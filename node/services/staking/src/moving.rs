@@ -230,14 +230,14 @@ impl<'a> Mover<'a> {
                 HoldOutcome::Stopped(why) => return Ok(moved.unfinished(why)),
             }
         };
-        if let Some(removal) = removal {
+        if let Some(mut removal) = removal {
             // A warning must not fail the move.
             let _untold = Box::pin(self.registry.warn_of_empty_slots(self.beacon, history.last_block)).await;
             // Reading the logs may have taken long.
             let items = &keyshares.shares[self.keys.len() - left.len()..];
             Box::pin(self.must_end_before_fork(items, &history)).await?;
             if !self.sends() {
-                Box::pin(self.tell_removal_deadline(items)).await?;
+                removal.deadline = Box::pin(self.tell_removal_deadline(items)).await?;
             }
             let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));

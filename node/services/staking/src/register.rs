@@ -18,6 +18,7 @@ use types::{OperatorId, PublicKeyBytes};
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::claims::VERIFIED_AT_ONCE;
 use crate::chain::history::History;
+use crate::chain::layout::{SIGNING_TIME, URGENT_SIGNING_TIME, deadline_mark};
 use crate::chain::share_keys::share_keys_of;
 use crate::chain::{
     Action, Added, Amount, Caller, ChainError, Funds, Money, Outlook, Proof, Quote, Registry, Runway,
@@ -173,14 +174,15 @@ impl Staking {
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
         let mut deadline = None;
         if !items.is_empty() {
-            let within = registry.time_to_land(&signing, count_calls(registry, items).await?);
+            // By now a move has taken the validators offline.
+            let unsent = if is_moving { URGENT_SIGNING_TIME } else { SIGNING_TIME };
+            let within = registry.time_to_land(&signing, count_calls(registry, items).await?, unsent);
             Box::pin(registry.must_take(layout, within)).await?;
             if !caller.sends() {
                 deadline = Box::pin(registry.tell_deadline(layout)).await?;
             }
         }
-        // The signers of a Safe see its batch's name, and not this command's warnings.
-        let deadline = deadline.map(|date| format!("; DO NOT EXECUTE from {date} on")).unwrap_or_default();
+        let deadline = deadline_mark(deadline);
         let Plan { parts, batches, deposits, outlooks } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
         if !items.is_empty() && !is_moving {

@@ -11,6 +11,7 @@ use types::rules::ShareLayout;
 
 use super::error::ChainError;
 use super::funds::Asset;
+use super::layout::SIGNING_TIME;
 use super::outcome::{Outcome, ShownCall};
 use super::registry::Registry;
 use super::safe;
@@ -98,7 +99,7 @@ impl<'a> Caller<'a> {
         let (from, named, replaces) =
             (signing.from, signing.from.or(default_account), signing.replace_pending);
         let if_nonce = signing.if_nonce;
-        let time_to_land = registry.time_to_land(&signing, 1);
+        let time_to_land = registry.time_to_land(&signing, 1, SIGNING_TIME);
         let mut doubt: Option<fn(Address) -> ChainError> = None;
         let safe = if let Wallet::Safe(file) = &signing.wallet { Some(file.clone()) } else { None };
         let (account, mode) = if let Some(mut sender) = Sender::open(registry, signing, named).await? {

@@ -135,7 +135,7 @@ impl Registry {
         };
         let mut open: Vec<_> = steps.iter_mut().filter(is_open).collect();
         let blocks = open.iter().map(|step| step.block).collect();
-        let layouts = Box::pin(self.layouts_of(blocks)).await?;
+        let layouts = Box::pin(self.layouts_of(blocks)).await?.all_dated()?;
         let mut progress = self.out.steps("verifying the registrations", open.len());
         for chunk in open.chunks_mut(VERIFIED_AT_ONCE) {
             let registrations: Vec<_> =

@@ -76,6 +76,8 @@ struct Header {
     /// Only commands that send need it.
     gas_limit: Option<U64>,
     timestamp: U64,
+    /// Only blocks from Gloas on have it (EIP-7843).
+    slot_number: Option<IgnoredAny>,
 }
 
 /// A log filter: the accepted topics for each position.
@@ -150,6 +152,12 @@ impl Rpc {
     /// The latest block's time, in Unix seconds.
     pub async fn head_time(&self) -> Result<u64, ChainError> {
         Ok(self.head().await?.timestamp.to())
+    }
+
+    /// The latest block's time, if that block is from before Gloas.
+    pub(super) async fn head_time_before_gloas(&self) -> Result<Option<u64>, ChainError> {
+        let head = self.head().await?;
+        Ok(head.slot_number.is_none().then(|| head.timestamp.to()))
     }
 
     /// A block's time, in Unix seconds.

@@ -11,11 +11,13 @@ use std::time::Duration;
 use alloy_primitives::{Address, B256};
 use common::time::{iso8601, unix_seconds};
 use common::words::plural;
+use keyshares::ShareBlob;
 use types::NetworkRules;
 use types::rules::{ChainRules, Deployment, Glamsterdam, LayoutSchedule, ShareLayout};
 
 use super::beacon::{Beacon, BeaconFailure};
 use super::error::ChainError;
+use super::history::Registration;
 use super::registry::Registry;
 use crate::{Signing, Wallet};
 
@@ -23,6 +25,8 @@ use crate::{Signing, Wallet};
 const PENDING_EPOCHS: u64 = 10;
 /// How long others may take to sign and execute a call.
 pub(crate) const SIGNING_TIME: Duration = Duration::from_hours(7 * 24);
+/// The same while the validators are offline: a longer refusal would cost more than a call that lands late.
+pub(crate) const URGENT_SIGNING_TIME: Duration = Duration::from_hours(24);
 
 const SPLIT_AGAIN: &str =
     "split the keys again (with --moving for a move), or run `capstan dkg resign` for those of a ceremony";
@@ -73,6 +77,12 @@ pub enum LayoutError {
 /// A time as messages show it.
 pub(crate) fn date(unix_seconds: u64) -> String {
     iso8601(unix_seconds.saturating_mul(1000)).replace(".000", "")
+}
+
+/// Ends the name of a call that must be executed before `deadline`. The signers of a Safe see that name, and
+/// not the command's warnings.
+pub(crate) fn deadline_mark(deadline: Option<u64>) -> String {
+    deadline.map(|time| format!("; DO NOT EXECUTE from {} on", date(time))).unwrap_or_default()
 }
 
 fn span(time: Duration) -> String {
@@ -156,11 +166,19 @@ impl ForkDate {
     }
 }
 
+/// Where a time lies among some blocks.
+#[derive(Default)]
+struct Boundary {
+    /// The first of them that is known to have this time or a later one.
+    first_after: Option<u64>,
+    /// The last of them that may be on either side, and why no client tells its time.
+    undated: Option<(u64, ChainError)>,
+}
+
 /// The layouts that some blocks require.
 pub(crate) struct BlockLayouts {
     deployment: Deployment,
-    /// The first of the blocks that needs proofs.
-    first_proven: Option<u64>,
+    fork: Boundary,
     /// The first of the blocks whose layout is in doubt, and why.
     first_in_doubt: Option<(u64, LayoutError)>,
 }
@@ -168,14 +186,30 @@ pub(crate) struct BlockLayouts {
 impl BlockLayouts {
     /// The layout of one of the blocks, by the best date that there is.
     pub fn of(&self, block: u64) -> ShareLayout {
-        if self.first_proven.is_some_and(|first| first <= block) {
-            ShareLayout::Proven(self.deployment)
+        self.layout(self.fork.first_after.is_some_and(|first| first <= block))
+    }
+
+    /// The same for a registration that may be from a checkpoint. If no client has its block any more, the
+    /// checkpoint's verdict on the layout stands.
+    pub fn of_registration(&self, registration: &Registration) -> ShareLayout {
+        let Registration { block, operators, shares, .. } = registration;
+        if self.fork.undated.as_ref().is_some_and(|(last, _)| block <= last) {
+            self.layout(ShareBlob::split(shares, operators.len()).is_some_and(|blob| blob.has_proofs()))
         } else {
-            ShareLayout::Plain
+            self.of(*block)
         }
     }
 
-    /// Why that may be wrong.
+    /// Fails unless each block's side of the fork is known.
+    pub fn all_dated(mut self) -> Result<Self, ChainError> {
+        self.fork.undated.take().map_or(Ok(self), |(_, error)| Err(error))
+    }
+
+    const fn layout(&self, has_proofs: bool) -> ShareLayout {
+        if has_proofs { ShareLayout::Proven(self.deployment) } else { ShareLayout::Plain }
+    }
+
+    /// Why a block's layout may be another.
     pub fn doubt(&self, block: u64) -> Option<&LayoutError> {
         self.first_in_doubt.as_ref().filter(|(first, _)| *first <= block).map(|(_, why)| why)
     }
@@ -251,10 +285,11 @@ impl Registry {
         Ok(date.must_take(shares, self.landing(&date, within).await?)?)
     }
 
-    /// How long it may take until the last of these calls is in a block.
-    pub(crate) fn time_to_land(&self, signing: &Signing, calls: usize) -> Duration {
+    /// How long it may take until the last of these calls is in a block. `unsent` is the time for calls that
+    /// others sign.
+    pub(crate) fn time_to_land(&self, signing: &Signing, calls: usize, unsent: Duration) -> Duration {
         if matches!(signing.wallet, Wallet::Calldata | Wallet::Safe(_)) {
-            return SIGNING_TIME;
+            return unsent;
         }
         let confirming =
             Duration::from_secs(signing.confirmations.saturating_mul(self.rules.seconds_per_slot));
@@ -263,14 +298,14 @@ impl Registry {
         before_last.saturating_add(signing.wait.max(pending_time(&self.rules)))
     }
 
-    /// Warns of the last time to execute calls that others sign, if there is one, and returns it as text.
-    pub(crate) async fn tell_deadline(&self, shares: ShareLayout) -> Result<Option<String>, ChainError> {
+    /// Warns of the last time to execute calls that others sign, if there is one, and returns it.
+    pub(crate) async fn tell_deadline(&self, shares: ShareLayout) -> Result<Option<u64>, ChainError> {
         let Some(fork) = self.expiry(shares).await? else { return Ok(None) };
         self.out.warn(format_args!(
             "{}. Reject these calls if they are not executed by then",
             expiry_warning(fork)
         ));
-        Ok(Some(date(fork)))
+        Ok(Some(fork))
     }
 
     /// After a failure: warns if the owner has a pending transaction, which may register shares that expire.
@@ -306,38 +341,46 @@ impl Registry {
     /// Finds the layouts that these blocks require, by a search among their headers.
     pub(crate) async fn layouts_of(&self, blocks: BTreeSet<u64>) -> Result<BlockLayouts, ChainError> {
         let deployment = self.rules.deployment();
-        let mut found = BlockLayouts { deployment, first_proven: None, first_in_doubt: None };
+        let mut found = BlockLayouts { deployment, fork: Boundary::default(), first_in_doubt: None };
         if blocks.is_empty() {
             return Ok(found);
         }
         let blocks = Vec::from_iter(blocks);
         let date = self.fork_date().await?;
         if let Some(fork) = date.layouts.proofs_from {
-            found.first_proven = self.first_block_from(fork, &blocks).await?;
+            found.fork = self.boundary(fork, &blocks).await?;
         }
         if let Some((expected, why)) = date.doubt {
-            let first = self.first_block_from(expected, &blocks).await?;
+            let first = self.boundary(expected, &blocks).await?.first_after;
             found.first_in_doubt = first.map(|first| (first, LayoutError::Unconfirmed { expected, why }));
         }
         Ok(found)
     }
 
-    /// The first of these ascending blocks whose time is `time` or later.
-    async fn first_block_from(&self, time: u64, mut blocks: &[u64]) -> Result<Option<u64>, ChainError> {
-        let mut first = None;
+    /// Finds where `time` lies among these ascending blocks.
+    async fn boundary(&self, time: u64, mut blocks: &[u64]) -> Result<Boundary, ChainError> {
+        let mut found = Boundary::default();
+        if self.rpc.head_time().await? < time {
+            return Ok(found);
+        }
         while let Some((before, [middle, after @ ..])) = blocks.split_at_checked(blocks.len() / 2) {
-            if self.block_time(*middle).await? < time {
-                blocks = after;
-            } else {
-                first = Some(*middle);
-                blocks = before;
+            match Box::pin(self.old_block_time(*middle)).await {
+                Ok(seen) if time <= seen => {
+                    found.first_after = Some(*middle);
+                    blocks = before;
+                }
+                // Clients prune their oldest blocks, and a later one may still show that these are earlier.
+                earlier => {
+                    found.undated = earlier.err().map(|error| (*middle, error));
+                    blocks = after;
+                }
             }
         }
-        Ok(first)
+        Ok(found)
     }
 
     /// The time from which nodes may skip shares of this layout.
-    pub(crate) async fn expiry(&self, shares: ShareLayout) -> Result<Option<u64>, LayoutError> {
+    pub(crate) async fn expiry(&self, shares: ShareLayout) -> Result<Option<u64>, ChainError> {
         if shares == ShareLayout::Plain { Ok(self.fork_date().await?.earliest()) } else { Ok(None) }
     }
 
@@ -348,18 +391,18 @@ impl Registry {
     }
 
     /// The beacon node's date of the fork, which nodes go by. Without a beacon node, the network's own.
-    async fn fork_date(&self) -> Result<ForkDate, LayoutError> {
+    async fn fork_date(&self) -> Result<ForkDate, ChainError> {
         let own = ForkDate::of(&self.rules);
         if self.rules.glamsterdam == Glamsterdam::Never {
-            return own;
+            return Ok(own?);
         }
         let dated = match (self.beacon(), self.beacon_failure()) {
             (Some(beacon), _) => self.rules_on(beacon).await,
             (None, Some(failure)) => Err(failure.clone()),
-            (None, None) => return own,
+            (None, None) => return Box::pin(self.unless_blocks_deny(own?)).await,
         };
         let Glamsterdam::WithGloas(expected) = self.rules.glamsterdam else {
-            return dated.map_or(own, |rules| ForkDate::of(&rules));
+            return Ok(dated.map_or(own, |rules| ForkDate::of(&rules))?);
         };
         let own = own?;
         let doubt = |why: String| own.layouts.proofs_from.map(|time| (time, why));
@@ -376,6 +419,19 @@ impl Registry {
             date.doubt = doubt("the beacon node has no date for Gloas, with which it begins".to_owned());
         }
         Ok(date)
+    }
+
+    /// The network's own date, or doubt if that is only expected and the chain has passed it without Gloas.
+    async fn unless_blocks_deny(&self, own: ForkDate) -> Result<ForkDate, ChainError> {
+        if let Glamsterdam::WithGloas(_) = self.rules.glamsterdam
+            && let Some(expected) = own.layouts.proofs_from
+            && self.rpc.head_time_before_gloas().await?.is_some_and(|time| expected <= time)
+        {
+            let why = "the execution client's latest block is not one of Gloas".to_owned();
+            let layouts = LayoutSchedule { proofs_from: None, ..own.layouts };
+            return Ok(ForkDate { layouts, doubt: Some((expected, why)) });
+        }
+        Ok(own)
     }
 
     async fn rules_on(&self, beacon: &Beacon) -> Result<Arc<NetworkRules>, BeaconFailure> {

@@ -79,6 +79,23 @@ impl Registry {
         Ok(Some((rpc, head.min(needed.saturating_add(margin)))))
     }
 
+    /// The time of a block that the execution client may have pruned, header and all.
+    pub(super) async fn old_block_time(&self, block: u64) -> Result<u64, ChainError> {
+        let error = match self.rpc.block_time(block).await {
+            Ok(time) => return Ok(time),
+            Err(error) => error,
+        };
+        for url in &self.history_urls {
+            if let Ok(rpc) = Rpc::connect(url.as_str()).await
+                && rpc.chain_id().await.is_ok_and(|found| found == self.chain_id)
+                && let Ok(time) = rpc.block_time(block).await
+            {
+                return Ok(time);
+            }
+        }
+        Err(error)
+    }
+
     /// As [`Rpc::each_log`], from the first block of `coverage` to `last`.
     pub(super) async fn each_log(
         &self,

@@ -111,8 +111,8 @@ async fn judge_shares(
                     entry.insert(history.operators(registry, &registration.operators).await)
                 }
             };
-            match registered_item(one, history.owner, registration, operators, layouts.of(registration.block))
-            {
+            let layout = layouts.of_registration(registration);
+            match registered_item(one, history.owner, registration, operators, layout) {
                 Ok(item) => items.push(item),
                 Err(why) => drop(verdicts.insert(one.key, (Answer::No, why))),
             }

@@ -11,7 +11,7 @@ use super::wait::HANDOVER_EPOCHS;
 use super::{Holders, Move, Mover, holders};
 use crate::chain::ChainError;
 use crate::chain::history::History;
-use crate::chain::layout::{self, SIGNING_TIME};
+use crate::chain::layout::{self, SIGNING_TIME, URGENT_SIGNING_TIME};
 use crate::{Funding, Result, register};
 
 /// For validators that have lost their signer when their shares are refused.
@@ -25,57 +25,68 @@ impl Mover<'_> {
             return Ok(());
         }
         let registry = self.registry;
+        let layout = register::layout_of(items);
         let keys: Vec<_> = items.iter().map(|item| item.data.public_key).collect();
         let held = holders(&keys, history);
-        let registering = if self.account == self.owner {
-            registry.time_to_land(&self.signing, register::count_calls(registry, items).await?)
-        } else {
-            SIGNING_TIME
-        };
-        let within = registering
+        let calls = register::count_calls(registry, items).await?;
+        let within = self
+            .time_to_register(calls, SIGNING_TIME)
             .saturating_add(self.time_to_remove(&held, history))
-            .saturating_add(self.time_to_wait(&keys, history));
-        let taken = registry.must_take(register::layout_of(items), within).await;
-        let is_removed = held.is_empty() && keys.iter().any(|key| history.claim(key).released.is_some());
-        if is_removed && matches!(taken, Err(ChainError::Layout(_))) {
-            registry.out.warn(format_args!("unless they run outside SSV, {STRANDED}"));
+            .saturating_add(self.longest_wait());
+        let mut taken = registry.must_take(layout, within).await;
+        // The margin keeps a move from beginning too late. Once the validators are offline, it would only keep
+        // them so.
+        if matches!(taken, Err(ChainError::Layout(_)))
+            && held.is_empty()
+            && self.are_stranded(&keys, history).await?
+        {
+            taken = registry.must_take(layout, self.time_to_register(calls, URGENT_SIGNING_TIME)).await;
+            if matches!(taken, Err(ChainError::Layout(_))) {
+                registry.out.warn(STRANDED);
+            }
         }
         Ok(taken?)
     }
 
-    /// Tells those who sign a removal until when it leaves time for the registration.
-    pub(super) async fn tell_removal_deadline(&self, items: &[Item]) -> Result<()> {
-        let expiry = self.registry.expiry(register::layout_of(items)).await.map_err(ChainError::from)?;
-        if let Some(fork) = expiry {
-            let last = fork.saturating_sub(SIGNING_TIME.saturating_add(self.longest_wait()).as_secs());
-            self.registry.out.warn(format_args!(
-                "reject the removal if it is not executed by {}: later, the validators would be offline until the fork \
-                 Glamsterdam",
-                layout::date(last)
-            ));
+    /// Tells those who sign a removal until when it leaves time for the registration, and returns that time.
+    pub(super) async fn tell_removal_deadline(&self, items: &[Item]) -> Result<Option<u64>> {
+        let Some(fork) = self.registry.expiry(register::layout_of(items)).await? else { return Ok(None) };
+        let last = fork.saturating_sub(SIGNING_TIME.saturating_add(self.longest_wait()).as_secs());
+        self.registry.out.warn(format_args!(
+            "reject the removal if it is not executed by {}: later, the validators may be offline until the fork \
+             Glamsterdam",
+            layout::date(last)
+        ));
+        Ok(Some(last))
+    }
+
+    /// Whether these validators, which nobody holds, were all removed and have had no signer since.
+    async fn are_stranded(&self, keys: &[PublicKeyBytes], history: &History) -> Result<bool> {
+        let Some(first_removal) = keys.iter().map(|key| history.claim(key).released).min().flatten() else {
+            return Ok(false);
+        };
+        let registry = self.registry;
+        let since = history.last_block.saturating_sub(HANDOVER_EPOCHS * registry.rules.slots_per_epoch());
+        Ok(first_removal >= since || registry.recently_live(self.beacon, keys).await?.is_empty())
+    }
+
+    /// How long so many registration calls may take. `unsent` is the time for calls that others sign.
+    fn time_to_register(&self, calls: usize, unsent: Duration) -> Duration {
+        if self.account == self.owner {
+            self.registry.time_to_land(&self.signing, calls, unsent)
+        } else {
+            unsent
         }
-        Ok(())
     }
 
     /// How long the removals may take, if this run begins them.
     fn time_to_remove(&self, held: &Holders, history: &History) -> Duration {
         let Some(keys) = held.get(&self.account) else { return Duration::ZERO };
-        let own = self.registry.time_to_land(&self.signing, removal_batches(keys, history));
+        let own = self.registry.time_to_land(&self.signing, removal_batches(keys, history), SIGNING_TIME);
         if held.len() > 1 { own.max(SIGNING_TIME) } else { own }
     }
 
-    /// How long the wait for silence may take. After a recent removal it was counted already, and a refusal
-    /// would only keep the validators offline.
-    fn time_to_wait(&self, keys: &[PublicKeyBytes], history: &History) -> Duration {
-        let rules = &self.registry.rules;
-        let since = history.last_block.saturating_sub(HANDOVER_EPOCHS * rules.slots_per_epoch());
-        let mut claims = keys.iter().map(|key| history.claim(key));
-        if claims.all(|claim| claim.holder.is_none() && claim.released >= Some(since)) {
-            return Duration::ZERO;
-        }
-        self.longest_wait()
-    }
-
+    /// How long the wait for silence may take.
     fn longest_wait(&self) -> Duration {
         // A lower limit only means that the command is run again.
         let usual = Move::new(Funding::Nothing).max_epochs;

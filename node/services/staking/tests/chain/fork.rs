@@ -10,8 +10,10 @@ use staking::{
     OperatorId, Selected, ShareLayout, Signing, Split, Staking, ValidatorKey, Wallet,
 };
 use test_support::anvil::network_file;
-use test_support::beacon_chain::{BeaconChain, Config};
+use test_support::beacon_chain::{BeaconChain, Config, ETHER, FAR_FUTURE, credentials};
 use test_support::beacon_node::{self, PATH_FINALITY, PATH_SPEC, SPEC};
+use test_support::execution::proxy;
+use test_support::execution::pruning::Pruning;
 use types::rules::Glamsterdam;
 
 use crate::world::{World, account, secret, signing, unwatched};
@@ -249,6 +251,53 @@ async fn the_fork_moves_with_the_beacon_nodes_date_of_gloas() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn without_a_beacon_node_the_blocks_must_confirm_the_expected_date() {
+    let world = World::with_operators(4).await;
+    let rules = rules(Glamsterdam::WithGloas(Epoch(0)), Some(unix_seconds() - DAY));
+    let with_slot_number = async |slot_number: Value| {
+        let rpc = world.anvil.rpc;
+        let (url, _) = proxy::before(rpc, move |method, params| {
+            let mut block = (method == "eth_getBlockByNumber").then(|| rpc.call(method, params))?;
+            block.as_object_mut()?.insert("slotNumber".to_owned(), slot_number.clone());
+            Some(block)
+        });
+        Staking::connect(&url, &rules).await.unwrap()
+    };
+    let forked = with_slot_number(json!("0x1")).await;
+    let shares = split(&forked, 1).await.unwrap();
+    assert_eq!(shares.version(), "v2.0.0");
+
+    let postponed = with_slot_number(Value::Null).await;
+    let refused = register(&postponed, &shares, signing(1)).await;
+    assert!(matches!(refusal(refused), LayoutError::Unconfirmed { .. }));
+    assert!(matches!(refusal(split(&postponed, 1).await), LayoutError::Unconfirmed { .. }));
+    register(&forked, &shares, signing(1)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_history_client_dates_the_registrations_in_pruned_blocks() {
+    let mut world = World::with_operators(4).await;
+    let fork = unix_seconds() + DAY;
+    let whole = world.forking_at(fork).await;
+    let history_urls = vec![world.url.parse().unwrap()];
+    let client = world.behind_a_faulty_client();
+    let pruned = async || {
+        world.anvil.rpc.call("anvil_mine", &json!([4]));
+        *client.pruned_below.lock().unwrap() = Some((Pruning::Geth, world.block()));
+        world.forking_at(fork).await.with_history_urls(history_urls.clone())
+    };
+    let old = split(&whole, 1).await.unwrap();
+    register(&whole, &old, signing(1)).await.unwrap();
+    pruned().await.exit(&Selected::all(&old), Signing::new(Wallet::Calldata)).await.unwrap();
+
+    world.mine_at(fork);
+    let new = split(&whole, 2).await.unwrap();
+    register(&whole, &new, signing(1)).await.unwrap();
+    let both = Keyshares::new([old.shares, new.shares].concat(), 0);
+    pruned().await.exit(&Selected::all(&both), Signing::new(Wallet::Calldata)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_move_that_may_cross_the_fork_removes_nothing() {
     let world = World::with_operators(4).await;
     let staking = Staking::connect(&world.url, &rules(Glamsterdam::At(Epoch(128)), None)).await.unwrap();
@@ -266,4 +315,119 @@ async fn a_move_that_may_cross_the_fork_removes_nothing() {
     how.max_epochs = 0;
     assert!(matches!(refusal(staking.move_to(&shares, how, signing(1)).await), LayoutError::Near { .. }));
     assert_eq!(world.block(), before);
+}
+
+/// A registered validator, and shares to move it with, 15 days before the fork.
+struct Moving {
+    world: World,
+    beacon: BeaconChain,
+    staking: Staking,
+    notes: Arc<Notes>,
+    shares: Keyshares,
+    fork: u64,
+}
+
+impl Moving {
+    async fn start() -> Self {
+        let world = World::with_operators(4).await;
+        let beacon = beacon(u64::MAX, 98).await;
+        let epoch = 100 + 15 * DAY / 24;
+        let fork = beacon.config.genesis_time + epoch * 24;
+        let notes = Arc::new(Notes::default());
+        let staking = Staking::connect(&world.url, &rules(Glamsterdam::At(Epoch(epoch)), None)).await;
+        let staking = staking.unwrap().with_beacon_node(beacon.url()).await.unwrap();
+        let staking = staking.with_reporter(Arc::<Notes>::clone(&notes));
+        register(&staking, &split(&staking, 1).await.unwrap(), signing(1)).await.unwrap();
+        let shares = split_for_a_move(&staking).await;
+        Self { world, beacon, staking, notes, shares, fork }
+    }
+
+    /// Removes the validator at this time, and lets its operators read that.
+    async fn remove_at(&self, time: u64) {
+        self.world.next_block_at(time);
+        let named = Selected::all(&self.shares);
+        self.staking.remove_live(&named, signing(1)).await.unwrap();
+        self.world.anvil.rpc.call("anvil_mine", &json!([8]));
+    }
+
+    /// Runs the move without waiting, and returns what is left to do.
+    async fn run(&self, signing: Signing) -> staking::Result<Option<String>> {
+        let mut how = Move::new(Funding::Nothing);
+        how.register.allow_short_runway = true;
+        how.max_epochs = 0;
+        how.proposal_epochs = 0;
+        how.allow_pending = true;
+        how.trust_removal = true;
+        Ok(self.staking.move_to(&self.shares, how, signing).await?.next)
+    }
+
+    /// The name of the batch that a run writes for a Safe.
+    async fn batch_name(&self) -> String {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("batch.json");
+        let next = self.run(Signing::new(Wallet::Safe(file.clone()))).await.unwrap();
+        let batch = std::fs::read(file).unwrap_or_else(|_| panic!("no batch: {next:?}"));
+        serde_json::from_slice::<Value>(&batch).unwrap()["meta"]["name"].to_string()
+    }
+}
+
+async fn split_for_a_move(staking: &Staking) -> Keyshares {
+    let mut moving = for_owner(account(1));
+    moving.is_moving = true;
+    split_as(staking, &moving, &[1]).await.unwrap()
+}
+
+fn date(unix_seconds: u64) -> String {
+    common::time::iso8601(unix_seconds * 1000).replace(".000", "")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_signers_of_a_safe_see_the_deadline_of_a_removal() {
+    let moving = Moving::start().await;
+    let name = moving.batch_name().await;
+    let last = date(moving.fork - 7 * DAY - 10 * 24);
+    assert!(moving.notes.0.lock().contains(&format!("reject the removal if it is not executed by {last}")));
+    assert!(name.contains("remove") && name.contains(&format!("DO NOT EXECUTE from {last} on")), "{name}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_safe_registers_removed_validators_until_the_last_day() {
+    let moving = Moving::start().await;
+    moving.remove_at(moving.fork - 6 * DAY).await;
+    let name = moving.batch_name().await;
+    let mark = format!("DO NOT EXECUTE from {} on", date(moving.fork));
+    assert!(name.contains("register") && name.contains(&mark), "{name}");
+
+    // Epochs later it may run outside SSV, and then loses nothing by a refusal.
+    moving.world.anvil.rpc.call("anvil_mine", &json!([40]));
+    let key = moving.shares.shares[0].data.public_key;
+    for key in [key, secret(9).public_key().to_bytes()] {
+        moving.beacon.activate(key, credentials(1, account(1)), 32 * ETHER);
+        moving.beacon.change(key, |one| one.live = 0..FAR_FUTURE);
+    }
+    let unsent = || Signing::new(Wallet::Calldata);
+    assert!(matches!(refusal(moving.run(unsent()).await), LayoutError::Near { .. }));
+    moving.beacon.change(key, |one| one.live = 0..1);
+    moving.run(unsent()).await.unwrap();
+
+    moving.world.mine_at(moving.fork - DAY);
+    assert!(matches!(refusal(moving.run(unsent()).await), LayoutError::Near { .. }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_that_the_fork_overtakes_ends_with_new_shares() {
+    let mut moving = Moving::start().await;
+    let fork = moving.fork;
+    moving.remove_at(fork - 100).await;
+    assert!(matches!(refusal(moving.run(signing(1)).await), LayoutError::Near { .. }));
+    assert!(moving.notes.0.lock().contains("the validators are offline"));
+
+    moving.world.mine_at(fork);
+    assert_eq!(refusal(moving.run(signing(1)).await), LayoutError::WithoutProofs { fork });
+    moving.shares = split_for_a_move(&moving.staking).await;
+    assert_eq!(moving.run(signing(1)).await.unwrap(), None);
+    let registered = moving.world.block();
+    assert_eq!(moving.run(signing(1)).await.unwrap(), None);
+    assert_eq!(moving.world.block(), registered);
+    assert_eq!(faults(&moving.world.forking_at(fork).await, &moving.shares).await, [None]);
 }

@@ -108,6 +108,26 @@ fn ready_says_from_a_checkpoint_what_it_says_from_all_logs() {
 }
 
 #[test]
+fn ready_needs_no_block_from_before_the_checkpoint_on_either_side_of_the_fork() {
+    let mut chain = Chain::start(&[]);
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(REGISTER);
+    chain.rpc.call("anvil_mine", &json!([2]));
+    let file = chain.checkpoint();
+    let (url, faults) = proxy::before(chain.rpc, |_, _| None);
+    *faults.pruned_below.lock().unwrap() = Some((Pruning::Geth, chain.block()));
+    chain.url = url;
+    let fork = common::time::unix_seconds() + 86_400;
+    let network = format!("genesis_time = {fork}\n{}[forks]\nglamsterdam = 0\n", network_file(31337, 12));
+    chain.place.write("network.toml", &network, 0o600);
+
+    let ready = format!("validator ready --keyshares keys {file}");
+    has(chain.ends(3, &ready), "signed for the correct nonce");
+    chain.rpc.call("evm_mine", &json!([fork]));
+    has(chain.ends(3, &ready), "signed for the correct nonce");
+}
+
+#[test]
 fn an_odd_cluster_of_the_owner_costs_only_itself() {
     let mut chain = Chain::start(&[]);
     let by = "--signer-key-file owner";
