@@ -171,7 +171,7 @@ pub async fn prepare(
     if needs_chain || !execution_urls.is_empty() {
         clients.tell_default(out)?;
         let sources = StakeArgs::of_beacon(reach.beacon_url.as_deref());
-        let registry = Box::pin(sources.open_for_call(&clients, out)).await?;
+        let registry = Box::pin(sources.open_with_fork_date(&clients, out)).await?;
         chain.layout = Some(registry.layout_for_new_shares().await?);
         let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;
         chain.next_nonce = Some(history.next_nonce());
