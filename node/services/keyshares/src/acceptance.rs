@@ -4,12 +4,6 @@
 //! The node validates events by these rules, and the staking commands do so before anything is paid. The
 //! checks run in the published order.
 
-use std::collections::BTreeSet;
-
-use types::{COMMITTEE_SIZES, PublicKeyBytes, SignatureBytes};
-
-use crate::blob::ShareBlob;
-
 /// Why an event was skipped. The database stores these codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 #[repr(u8)]
@@ -94,35 +88,4 @@ pub const fn operator(is_id_taken: bool, is_key_taken: bool) -> Result<(), Malfo
         (false, true) => Err(Malformed::OperatorKeyTaken),
         (false, false) => Ok(()),
     }
-}
-
-/// Validates a registration in isolation, and returns the validator's key and shares. `is_signed` checks the
-/// key's signature over the owner and its next nonce.
-///
-/// # Errors
-/// The first rule that it breaks.
-pub fn registration<'a>(
-    ids: &[u64],
-    public_key: &[u8],
-    shares: &'a [u8],
-    is_operator: impl Fn(u64) -> bool,
-    is_signed: impl FnOnce(&PublicKeyBytes, &SignatureBytes) -> bool,
-) -> Result<(PublicKeyBytes, ShareBlob<'a>), Malformed> {
-    match ids.len() {
-        0 => return Err(Malformed::CommitteeEmpty),
-        size if COMMITTEE_SIZES.contains(&size) => {}
-        14.. => return Err(Malformed::CommitteeTooLarge),
-        _ => return Err(Malformed::CommitteeSize),
-    }
-    if ids.iter().collect::<BTreeSet<_>>().len() != ids.len() {
-        return Err(Malformed::CommitteeDuplicate);
-    }
-    if !ids.iter().copied().all(is_operator) {
-        return Err(Malformed::CommitteeUnknown);
-    }
-    let blob = ShareBlob::split(shares, ids.len())
-        .filter(|blob| !blob.has_proofs())
-        .ok_or(Malformed::SharesLength)?;
-    let key = PublicKeyBytes::try_from(public_key).map_err(|_| Malformed::Signature)?;
-    if is_signed(&key, &blob.signature) { Ok((key, blob)) } else { Err(Malformed::Signature) }
 }
