@@ -17,6 +17,7 @@ pub mod describe;
 pub mod disks;
 pub mod errors;
 pub mod events;
+pub mod expected_fork;
 pub mod history_file;
 pub mod inspection;
 pub mod keys;

@@ -21,6 +21,7 @@ use operator::{Overview, SlotClock};
 use parking_lot::Mutex;
 use registry::Registry;
 use tokio_util::sync::CancellationToken;
+use types::rules::Glamsterdam;
 use types::{CommitteeId, OperatorId};
 
 use crate::checkpoints::Checkpoints;
@@ -65,6 +66,8 @@ pub struct RunningNode {
     pub disks: Disks,
     /// See [`crate::retired::has_left_one`].
     pub comes_from_retired_contract: bool,
+    /// The network's own date of Glamsterdam, before the beacon nodes' replaces it.
+    pub configured_fork: Glamsterdam,
     /// When the node started.
     pub started: Instant,
     /// Health reasons over time.

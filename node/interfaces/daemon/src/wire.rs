@@ -20,7 +20,7 @@ use crate::lifecycle::Tasks;
 use crate::ports::Ports;
 use crate::setup::Setup;
 use crate::tasks::{schedule_change, status_log};
-use crate::{events, slashings};
+use crate::{events, expected_fork, slashings};
 
 /// A node that has opened nothing but its HTTP ports.
 pub struct Starting {
@@ -85,7 +85,12 @@ async fn start_tasks(
     let Some(spec) = setup.stop.run_until_cancelled(node.beacon.wait_for_chain()).await else {
         return Ok(());
     };
-    let mut wiring = Wiring::new(&setup, node, spec?, reloadable, tasks)?;
+    let spec = spec?;
+    let fork_is_known = expected_fork::wait_until_known(&node.beacon, &setup.rules, &spec);
+    let Some(()) = Box::pin(setup.stop.run_until_cancelled(fork_is_known)).await.transpose()? else {
+        return Ok(());
+    };
+    let mut wiring = Wiring::new(&setup, node, spec, reloadable, tasks)?;
     let keys = wiring.open_vault(opened.history, opened.signer, &control.vault).await?;
     wiring
         .tasks

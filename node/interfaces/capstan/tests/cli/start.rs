@@ -17,6 +17,7 @@ mod released_data;
 mod released_values;
 mod report;
 mod signer;
+mod without_gloas;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

@@ -4,6 +4,7 @@ use common::time::unix_seconds;
 use health::{Code, Disk, Moment, Reason, Report, Role, judge};
 
 use super::{Known, RunningNode};
+use crate::expected_fork::UnscheduledFork;
 use crate::readiness::{self, Registration};
 use crate::{certificates, checkpoints, reach};
 
@@ -71,6 +72,10 @@ impl RunningNode {
             reasons.extend(self.unlisted_relays.reason(&relays, &known.clock.rules().beacon, unix_seconds()));
         }
         let forks = self.beacon.fork_notices();
+        if let Some(known) = known.filter(|_| forks.is_empty()) {
+            let unscheduled = UnscheduledFork::of(self.configured_fork, &known.clock.rules().beacon);
+            reasons.extend(unscheduled.filter(|fork| fork.is_ahead()).map(UnscheduledFork::reason));
+        }
         // Each outdated beacon node already has a note.
         reasons.extend(
             forks.iter().map(readiness::fork_reason).filter(|fork| fork.code() != Code::BeaconNodeOutdated),

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::anyhow;
 use beacon::{BeaconNodes, ForkNotice, ForkProblem};
 use common::time::unix_seconds;
 use registry::ValidatorSet;
@@ -32,10 +32,15 @@ pub(crate) async fn run(
         let own = sets.borrow().own_operator.unwrap_or(OperatorId(0));
         let due = |notice: &ForkNotice| is_due(notice, own, epoch_seconds, now);
         if let Some(notice) = beacon.fork_notices().into_iter().find(due) {
-            bail!("{notice}. The node is exiting so that its service manager restarts it");
+            return Err(restart_error(&notice));
         }
         tokio::time::sleep(slot).await;
     }
+}
+
+/// The error that ends the node, so that it starts again with the changed schedule.
+pub(crate) fn restart_error(notice: &ForkNotice) -> anyhow::Error {
+    anyhow!("{notice}. The node is exiting so that its service manager restarts it")
 }
 
 /// Whether it is this operator's turn, `now` in Unix seconds.

@@ -94,6 +94,7 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         operator_names: ArcSwap::from_pointee(names),
         disks: Disks::watch(&config.data_dir)?,
         comes_from_retired_contract: retired::has_left_one(&config.data_dir),
+        configured_fork: rules.glamsterdam,
         started: Instant::now(),
         timeline: Mutex::default(),
         score: ArcSwapOption::empty(),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use beacon::{BeaconNodes, ClockOffset, Expectations, RelayState, Settings};
 use common::time::unix_seconds;
 use daemon::config::NodeConfig;
+use daemon::expected_fork::UnscheduledFork;
 use daemon::setup::beacon_settings;
 use daemon::unlisted_relays::{lacks_builders, near_gloas};
 use daemon::view::fork_reason;
@@ -226,7 +227,7 @@ async fn check_together(
     nodes.complete_clocks().await;
     let mut findings = fork_findings(&nodes);
     if findings.is_empty() {
-        findings.push(Grade::Ok.of("forks", "this version supports every scheduled fork", ""));
+        findings.push(check_expected_fork(&nodes, rules).await?);
     }
     let status = nodes.status();
     if nodes.chain().await?.forks.epoch_of(BeaconFork::Gloas).is_some_and(|epoch| epoch != Epoch::FAR_FUTURE)
@@ -262,6 +263,18 @@ fn fork_findings(nodes: &BeaconNodes) -> Vec<Finding> {
             .because(fork_reason(&notice))
     };
     nodes.fork_notices().into_iter().map(finding).collect()
+}
+
+/// Supporting every scheduled fork is not enough if the beacon nodes lack one that is expected.
+async fn check_expected_fork(nodes: &BeaconNodes, rules: &NetworkRules) -> anyhow::Result<Finding> {
+    if let Some(fork) = UnscheduledFork::of(rules.glamsterdam, &*nodes.chain().await?)
+        && !fork.is_finalized_past(nodes).await
+    {
+        let advice = "see FORKS.md, \"Before Gloas\"";
+        let grade = Grade::Warning.max(Grade::Failed.when(!fork.is_ahead()));
+        return Ok(grade.of("forks", fork, advice).because(fork.reason()));
+    }
+    Ok(Grade::Ok.of("forks", "this version supports every scheduled fork", ""))
 }
 
 /// Whether Gloas costs an operator without `proposals.builders` its relays. Most beacon nodes show a relay
