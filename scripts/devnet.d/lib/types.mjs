@@ -39,6 +39,7 @@
  * @property {(validator: number) => number} [etherOf] their stakes at genesis, with 0x02 credentials that name account 0
  * @property {Range | null} helper the validators of the helper
  * @property {{ sync: boolean, votes: Window[] }} [helperOmits] its duties in the sync committee, and its votes of these slots
+ * @property {number} [helperDelayMillis] how long it waits before it asks for a block, where that is not the operators' wait
  * @property {Side[]} [sides]
  * @property {Cluster[]} clusters
  * @property {string[]} beacons names of the beacon nodes

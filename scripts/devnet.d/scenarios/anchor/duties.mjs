@@ -47,7 +47,8 @@ async function dueIn(net, window, seats) {
   const byRole = {
     attester: evidence.duties,
     sync_committee: slots.flatMap((slot) => evidence.syncDutiesOf(slot).map(({ validator }) => ({ slot, validator }))),
-    payload_attester: seats,
+    // Without a block there is nothing to attest to.
+    payload_attester: seats.filter(({ slot }) => evidence.blocks.has(slot)),
     proposer_preferences: proposers.filter(({ slot }) => slot >= firstSlotOf(FORK_EPOCH)),
   };
   const due = (await selectedIn(net, window)).keys;

@@ -38,7 +38,7 @@ async function claimFileRefused(net) {
   /** @type {{ version: string }} */
   const { version } = JSON.parse(readFileSync(keyshares, "utf8"));
   const answer = await net.capstan.registerValidators({ ...senderOf(net), keyshares }).then(() => "it was paid for", messageOf);
-  net.report.check("the file without proofs that Anchor splits after the fork is refused", answer.includes("proofs"), `${version}: ${answer}`);
+  net.report.check("the file without proofs that Anchor splits after the fork is refused", answer.includes("proofs"), `${version}: ${answer.replace(/\s+/g, " ")}`);
 }
 
 /**
