@@ -63,7 +63,11 @@ impl StakeArgs {
 
     /// As [`Self::open_for_call`], for a command that asks a beacon node only for the date of the fork. It does
     /// not wait for the configured ones where that is certain.
-    pub(crate) async fn open_with_fork_date(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
+    pub(crate) async fn open_with_fork_date(
+        &self,
+        chain: &ChainArgs,
+        out: Output,
+    ) -> anyhow::Result<Registry> {
         let rules = chain.rules()?;
         let is_certain = rules.layouts().is_ok() && !matches!(rules.glamsterdam, Glamsterdam::WithGloas(_));
         if is_certain && self.beacon_url.is_none() {
