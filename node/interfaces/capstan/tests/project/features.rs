@@ -7,7 +7,7 @@ use std::process::Command;
 /// Each package with its features, as cargo resolves them for this selection.
 fn resolved(selection: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--offline", "--prefix", "none", "--format", "{p} {f}"])
+        .args(["tree", "--locked", "--prefix", "none", "--format", "{p} {f}"])
         .args(selection.split(' '))
         .output()
         .unwrap();
