@@ -20,7 +20,8 @@ use crate::requests::Approved;
 
 /// An operator that takes part in ceremonies. No `Debug`.
 ///
-/// The caller passes the time: `now` of a monotonic clock, and `unix_seconds` for the fork. No lock is held while anything is computed.
+/// The caller passes the time: `now` of a monotonic clock, and `unix_seconds` for the fork. No lock is held
+/// while anything is computed.
 pub struct Operator {
     pub(crate) id: OperatorId,
     pub(crate) signer: Signer,

@@ -1011,7 +1011,8 @@ reasons! {
         says: ("checking for a duplicate instance of this operator for one slot; duties start in the next slot"),
         remedy: "Wait a slot.",
     }
-    /// The data directory comes from a contract that SSV has replaced, and has no validator on the new one yet.
+    /// The data directory comes from a contract that SSV has replaced, and has no validator on the new one
+    /// yet.
     "contract_replaced" ContractReplaced => {
         is: Note, fault: ThisMachine, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],

@@ -240,8 +240,8 @@ impl Instance {
     }
 
     /// Refuses a message that was signed for another instance. The other duties of a slot have the same
-    /// height, operators and leaders, so nothing else tells their messages from ours. The controller sees only
-    /// the outermost message, not those in its justifications.
+    /// height, operators and leaders, so nothing else tells their messages from ours. The controller sees
+    /// only the outermost message, not those in its justifications.
     ///
     /// [`ProcessingMessage::validate`] has checked that the message id outside equals the identifier inside.
     pub(crate) fn check_identifier(&self, message: &ProcessingMessage) -> Result<(), Refusal> {

@@ -102,7 +102,8 @@ impl Archive {
         self.0.extent.lock().clone()
     }
 
-    /// Whether it covers the history, so that checkpoints can be written unless they are [withheld](Withheld).
+    /// Whether it covers the history, so that checkpoints can be written unless they are
+    /// [withheld](Withheld).
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.newest().is_some()

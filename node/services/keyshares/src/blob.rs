@@ -21,7 +21,8 @@ pub struct ShareBlob<'a> {
 }
 
 impl<'a> ShareBlob<'a> {
-    /// Length without proofs for a committee of `operators`: 1312 for 4, 2224 for 7, 3136 for 10, 4048 for 13.
+    /// Length without proofs for a committee of `operators`: 1312 for 4, 2224 for 7, 3136 for 10, 4048 for
+    /// 13.
     #[must_use]
     pub const fn len_for(operators: usize) -> usize {
         SHARES_PREFIX_LEN.saturating_add(operators.saturating_mul(KEY_LEN + CIPHERTEXT_LEN))

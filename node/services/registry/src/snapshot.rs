@@ -147,8 +147,8 @@ impl Snapshot {
         Self { of, block, block_hash, state, reading: None }
     }
 
-    /// The rules with which to read the chain for a comparison: the node has its beacon nodes' time of the fork,
-    /// which may differ from the built-in one. They are fit for nothing else.
+    /// The rules with which to read the chain for a comparison: the node has its beacon nodes' time of the
+    /// fork, which may differ from the built-in one. They are fit for nothing else.
     #[must_use]
     pub fn rules_for_comparison(&self, mut rules: NetworkRules) -> NetworkRules {
         if let Some(reading) = &self.reading {

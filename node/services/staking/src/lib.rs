@@ -118,8 +118,8 @@ impl Staking {
     }
 
     /// Adds a beacon node, which tells the validators' effective balance, whether they are live, and when the
-    /// fork Glamsterdam begins. Without one, validators are neither registered nor removed unless those checks
-    /// are waived.
+    /// fork Glamsterdam begins. Without one, validators are neither registered nor removed unless those
+    /// checks are waived.
     ///
     /// # Errors
     /// [`Error::Beacon`]

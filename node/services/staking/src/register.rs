@@ -123,8 +123,8 @@ impl Staking {
     ///
     /// # Errors
     /// The shares are invalid, or are for another owner, nonce or network; they may land on the wrong side of
-    /// the fork Glamsterdam; another owner has a validator, or the beacon node sees one live; a runway would be
-    /// short; one of these checks cannot be made; the contract would revert; a transaction is not mined.
+    /// the fork Glamsterdam; another owner has a validator, or the beacon node sees one live; a runway would
+    /// be short; one of these checks cannot be made; the contract would revert; a transaction is not mined.
     pub async fn register(
         &self,
         keyshares: &Keyshares,

@@ -61,8 +61,8 @@ impl StakeArgs {
         Ok(registry)
     }
 
-    /// As [`Self::open_for_call`], for a command that asks a beacon node only for the date of the fork. It does
-    /// not wait for the configured ones where that is certain.
+    /// As [`Self::open_for_call`], for a command that asks a beacon node only for the date of the fork. It
+    /// does not wait for the configured ones where that is certain.
     pub(crate) async fn open_with_fork_date(
         &self,
         chain: &ChainArgs,

@@ -1,7 +1,7 @@
 //! Keeps signed proposer preferences until their proposal's slot. From Gloas on they are some beacon nodes'
-//! only source of the fee recipient, and a restart loses them. The committee signs them only once, so they are
-//! kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a restart of
-//! this node, and a standby group passes them to its other nodes.
+//! only source of the fee recipient, and a restart loses them. The committee signs them only once, so they
+//! are kept here for [`crate::schedule::reminders`] to resend. The duty records preserve them across a
+//! restart of this node, and a standby group passes them to its other nodes.
 //!
 //! **Bound**: the proposals of two epochs. Peers accept only a few versions of the preferences for each.
 

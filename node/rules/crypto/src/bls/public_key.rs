@@ -68,9 +68,10 @@ impl PublicKey {
     }
 }
 
-/// Checks the sums of 64 random subsets. One random combination would not do: the cofactor has the factor 3, so
-/// a stray part would vanish from it once in three times. But whatever the other points are, at most one of the
-/// sums with and without a stray point is in the subgroup, so all 64 are with probability 2^-64 at most.
+/// Checks the sums of 64 random subsets. One random combination would not do: the cofactor has the factor 3,
+/// so a stray part would vanish from it once in three times. But whatever the other points are, at most one
+/// of the sums with and without a stray point is in the subgroup, so all 64 are with probability 2^-64 at
+/// most.
 fn are_in_subgroup(points: &[blst::blst_p1_affine], rng: &mut dyn CryptoRng) -> bool {
     let memberships: Vec<u64> = points.iter().map(|_| rng.next_u64()).collect();
     let mut subset = Vec::with_capacity(points.len());

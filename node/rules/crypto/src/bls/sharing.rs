@@ -5,9 +5,9 @@
 //! `sum v_i P_i` is the coefficient of `x^(m - 1)` of the polynomial through them. Therefore:
 //!
 //! * **The degree is below the threshold `t`** exactly if `sum v_i g(x_i) P_i = 0` over all `n + 1` points,
-//!   for every polynomial `g` of a degree up to `n - t`. Each validator gets a private random `g`, and one sum
-//!   is checked for all. Every key is in the group of prime order `r`, so a wrong one passes with probability
-//!   `1 / r`, whoever chose the keys.
+//!   for every polynomial `g` of a degree up to `n - t`. Each validator gets a private random `g`, and one
+//!   sum is checked for all. Every key is in the group of prime order `r`, so a wrong one passes with
+//!   probability `1 / r`, whoever chose the keys.
 //! * **The degree is no lower** exactly if the sum over the first `t` points is not zero. Inequalities cannot
 //!   be added up, but their weights are short integers for the usual committees.
 

@@ -68,8 +68,8 @@ impl DutyValueCheck {
         if !valid {
             return refuse_value(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
-        // Contributions have one encoding in all forks. Anchor 1.5.0-rc.1 and ssv 3.0.0-unstable.1 name Altair
-        // for it at Gloas slots too, where ssv-spec wants Gloas.
+        // Contributions have one encoding in all forks. Anchor 1.5.0-rc.1 and ssv 3.0.0-unstable.1 name
+        // Altair for it at Gloas slots too, where ssv-spec wants Gloas.
         let is_contribution = self.role == BeaconRole::SyncCommitteeContribution;
         if !(is_contribution && data.version == DataVersion::Altair) {
             check_data_version(self.beacon_fork, data.version)?;

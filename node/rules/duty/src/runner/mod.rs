@@ -16,9 +16,9 @@
 //!   full block; the others submit the decided one.
 //! * From Gloas on, the value of a proposal is the block and its payload root. If the beacon node built the
 //!   payload, the payload envelope is signed with the block, in one bundle. Each reaches its quorum
-//!   separately, so that a failure of the envelope does not affect the block. Every operator submits the block.
-//!   Only an operator who has the payload submits the envelope, after the block, and its duty lasts until it
-//!   has done so.
+//!   separately, so that a failure of the envelope does not affect the block. Every operator submits the
+//!   block. Only an operator who has the payload submits the envelope, after the block, and its duty lasts
+//!   until it has done so.
 //! * Messages that arrive too early are buffered (see [`crate::waiting`]).
 //! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
 //!

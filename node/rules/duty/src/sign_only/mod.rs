@@ -48,9 +48,9 @@ pub const MAX_PREFERENCES: usize = 4;
 /// builders) that gossip validation accepts per operator and block proposal.
 pub const MAX_AUTHORISATIONS: usize = 8;
 
-/// Returns the data that authorises requests to the builder at `url`, unless the builder specifies other data:
-/// its host in lower case (builder-specs). Returns `None` for a URL that is not ASCII, since clients disagree
-/// on its lower case.
+/// Returns the data that authorises requests to the builder at `url`, unless the builder specifies other
+/// data: its host in lower case (builder-specs). Returns `None` for a URL that is not ASCII, since clients
+/// disagree on its lower case.
 #[must_use]
 pub fn default_auth_data(url: &str) -> Option<Vec<u8>> {
     let parsed = url::Url::parse(url).ok().filter(|_| url.is_ascii())?;

@@ -64,7 +64,8 @@ fn a_commit_that_differs_from_ours_in_any_byte_is_refused_and_stops_no_decision(
     }
 }
 
-/// A leader that kept one of these would make a proposal that the others refuse, or that is too large to send.
+/// A leader that kept one of these would make a proposal that the others refuse, or that is too large to
+/// send.
 #[test]
 fn a_round_change_with_more_than_it_needs_is_refused_and_stops_no_proposal() {
     let value = value_of(1);

@@ -83,7 +83,8 @@ impl NetworkRules {
             .checked_mul(1000)
             .filter(|millis| (1_000..=3_600_000).contains(millis))
             .ok_or_else(|| RulesError::key("seconds_per_slot", "must be between 1 and 3600"))?;
-        // A copy of a public network's description, made before the fork was known, must fork with the others.
+        // A copy of a public network's description, made before the fork was known, must fork with the
+        // others.
         let public = Row::of(Deployment { chain_id: file.chain_id, contract: file.contract });
         let glamsterdam = match file.forks.glamsterdam {
             Some(epoch) => Glamsterdam::At(Epoch(epoch)),

@@ -1,7 +1,7 @@
-//! Marks an archive whose rows may be of other rules. It gives no checkpoints then, but is kept up to date:
+//! Flags an archive whose rows may be of other rules. It gives no checkpoints then, but is kept up to date:
 //! beside a client that prunes, nothing else has the clusters' tuples.
 //!
-//! A mark is an empty file, so that commands see it too, and it goes when the archive is replaced.
+//! A flag is an empty file, so that commands see it too, and it goes when the archive is replaced.
 
 use std::fs;
 use std::path::PathBuf;
@@ -21,20 +21,20 @@ pub enum Withheld {
 }
 
 impl Archive {
-    fn mark(&self, why: Withheld) -> PathBuf {
+    fn flag(&self, why: Withheld) -> PathBuf {
         self.0.dir.join(match why {
             Withheld::Disputed => "disputed",
             Withheld::Outdated => "outdated",
         })
     }
 
-    /// Whether it has this mark.
+    /// Whether it has this flag.
     #[must_use]
     pub fn is_withheld(&self, why: Withheld) -> bool {
-        self.mark(why).exists()
+        self.flag(why).exists()
     }
 
-    /// Sets a mark, if there is an archive.
+    /// Sets a flag, if there is an archive.
     ///
     /// # Errors
     /// Writing fails, and the archive is removed.
@@ -42,16 +42,16 @@ impl Archive {
         if !self.is_whole() || self.is_withheld(why) {
             return Ok(());
         }
-        files::replace(&self.mark(why), &[]).or_else(|error| self.clear().and(Err(error.into())))
+        files::replace(&self.flag(why), &[]).or_else(|error| self.clear().and(Err(error.into())))
     }
 
-    /// Removes a mark, if it is there.
+    /// Removes a flag, if it is there.
     ///
     /// # Errors
     /// File removal fails.
     pub fn release(&self, why: Withheld) -> Result<(), CheckpointError> {
         if self.is_withheld(why) {
-            fs::remove_file(self.mark(why))?;
+            fs::remove_file(self.flag(why))?;
         }
         Ok(())
     }

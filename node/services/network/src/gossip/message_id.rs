@@ -2,7 +2,7 @@
 //!
 //! | Version | Bytes | Of |
 //! |---|---|---|
-//! | before Glamsterdam | 12 | XXH64 of the data (seed 0, little endian), and four zero bytes; but see [`Author::Nameless`] |
+//! | before Glamsterdam | 12 | XXH64 of the data (seed 0, little endian), and four zero bytes |
 //! | from Glamsterdam on | 20 | SHA-256 of a tag, the topic's length and name, and the data |
 //!
 //! [`super::id_switch`] says which is used when.

@@ -366,8 +366,8 @@ impl Follower {
         }
     }
 
-    /// Refuses a checkpoint whose writer had another time of the fork, where that has made a difference. `time`
-    /// is that of its block.
+    /// Refuses a checkpoint whose writer had another time of the fork, where that has made a difference.
+    /// `time` is that of its block.
     async fn check_layouts(
         &self,
         client: &Client,

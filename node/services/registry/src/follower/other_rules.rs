@@ -1,7 +1,8 @@
 //! Reads again, beside the duties, what was read under other rules (`node/decisions/0168`).
 //!
-//! Two quick steps put nearly all of it right, and need no old logs: the blocks since the disputed time of the
-//! fork are fetched, and the stored share keys are checked. A resync follows if either has found anything.
+//! Two quick steps put nearly all of it right, and need no old logs: the blocks since the disputed time of
+//! the fork are fetched, and the stored share keys are checked. A resync follows if either has found
+//! anything.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -159,12 +160,13 @@ async fn unsound_among(rows: Vec<Arc<ValidatorRow>>) -> Option<Vec<Arc<Validator
     Some(unsound)
 }
 
-/// The validators that were removed; `None` if an operator ever had one share key for two validators, or if the
-/// archive cannot be read. Blocking.
+/// The validators that were removed; `None` if an operator ever had one share key for two validators, or if
+/// the archive cannot be read. Blocking.
 fn removed_unless_keys_recur(archive: &Archive, block: u64) -> Option<Vec<Arc<ValidatorRow>>> {
     let mut removed = Vec::new();
     let mut recurs = false;
-    // Rows are sorted by validator, so a number can stand for it. A false match of a key's end costs a resync.
+    // Rows are sorted by validator, so a number can stand for it. A false match of a key's end costs a
+    // resync.
     let mut validator = (0_u32, PublicKeyBytes([0; 48]));
     let mut firsts = HashMap::new();
     let read = archive.each_row(block, |row| {

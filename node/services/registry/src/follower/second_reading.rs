@@ -1,10 +1,11 @@
 //! A resync: a second reading of the contract's history, beside the live state.
 //!
-//! It is needed for a history that was not verified against the headers, or read under other rules, a reorg too
-//! deep to undo, and a registry restored from a snapshot ([`crate::storage::origin`]). In each case the live state and its duties
-//! continue, while the history is read from its first block into a separate database (directory
-//! `registry.check`); one commit then adopts the result ([`Keeper::change_over`]). A resync resumes after a
-//! restart. [`super::audit`] runs it, and [`super::survey`] may reduce the receipts it needs.
+//! It is needed for a history that was not verified against the headers, or read under other rules, a reorg
+//! too deep to undo, and a registry restored from a snapshot ([`crate::storage::origin`]). In each case the
+//! live state and its duties continue, while the history is read from its first block into a separate
+//! database (directory `registry.check`); one commit then adopts the result ([`Keeper::change_over`]). A
+//! resync resumes after a restart. [`super::audit`] runs it, and [`super::survey`] may reduce the receipts it
+//! needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

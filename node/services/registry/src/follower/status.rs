@@ -217,8 +217,8 @@ impl RegistryStatus {
         Self { block, digest, problem: Some(Problem::Starting), ..Self::default() }
     }
 
-    /// The recipient of the owner's last event in a block at or before this Unix time, or else the owner. `None`
-    /// until a later block is applied, and if it is not known.
+    /// The recipient of the owner's last event in a block at or before this Unix time, or else the owner.
+    /// `None` until a later block is applied, and if it is not known.
     #[must_use]
     pub fn fee_recipient_at(&self, owner: Address, cutoff_secs: u64) -> Option<Address> {
         self.recipients.at(owner, cutoff_secs).filter(|_| self.block_time > Some(cutoff_secs))

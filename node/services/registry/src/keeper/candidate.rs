@@ -124,7 +124,8 @@ impl Candidate {
 
     /// The blocks that tell whether its writer had our time of the fork.
     pub(crate) fn witnesses(&self) -> impl Iterator<Item = Witness> + use<> {
-        // A valid registration can be ignored for other reasons, so it counts only if none with proofs is accepted.
+        // A valid registration can be ignored for other reasons, so it counts only if none with proofs is
+        // accepted.
         let ignored = self.ignored_proven.iter().filter(|(_, key)| !self.state.validators.contains_key(key));
         let last_ignored = ignored.map(|(block, _)| *block).max().filter(|_| self.first_proven.is_none());
         let before = self.last_plain.max(last_ignored).map(|block| Witness { block, is_after_fork: false });

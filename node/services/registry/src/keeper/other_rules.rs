@@ -52,7 +52,8 @@ impl Keeper {
     /// Removes the validators whose share keys were found not to interpolate. `is_exact` if the archive shows
     /// that the checks of share keys would never have skipped anything.
     pub(crate) fn drop_unsound(&mut self, unsound: &[Arc<ValidatorRow>], is_exact: bool) -> Result<Report> {
-        // Without its receipt such a row may be a checkpoint's lie, which the rules for checkpoints deal with.
+        // Without its receipt such a row may be a checkpoint's lie, which the rules for checkpoints deal
+        // with.
         let receipts = self.unaudited_checkpoint().and_then(|taken| taken.receipts.as_ref());
         let unproven: BTreeSet<_> =
             receipts.into_iter().flat_map(Receipts::unproven).map(|it| it.validator).collect();
@@ -158,8 +159,9 @@ fn set_validator(state: &mut State, key: PublicKeyBytes, after: Option<Arc<Valid
     }
 }
 
-/// Takes back as much of an event as later verdicts depend on. What it removed comes back as a stand-in, which
-/// the replay removes again. A stand-in for a registration that nodes had ignored can only keep a validator out.
+/// Takes back as much of an event as later verdicts depend on. What it removed comes back as a stand-in,
+/// which the replay removes again. A stand-in for a registration that nodes had ignored can only keep a
+/// validator out.
 #[expect(clippy::wildcard_enum_match_arm, reason = "a replay of any other event leads to the same state")]
 fn take_back(state: &mut State, event: &RegistryEvent) {
     match event {

@@ -23,8 +23,8 @@ pub(crate) struct Replaced {
     pub recipient: Option<Address>,
 }
 
-/// The recent changes of fee recipients. **Bound**: [`MAX_CHANGES`], and one for each recent block and owner of
-/// our validators.
+/// The recent changes of fee recipients. **Bound**: [`MAX_CHANGES`], and one for each recent block and owner
+/// of our validators.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RecentChanges {
     /// No change after this Unix time is missing.

@@ -8,7 +8,8 @@ use crypto::bls::{self, PublicKey, Sharing};
 
 use crate::state::rows::{Member, ValidatorRow};
 
-/// Counts the stored share keys by a short keyed hash, as the keys themselves would take ten times the memory.
+/// Counts the stored share keys by a short keyed hash, as the keys themselves would take ten times the
+/// memory.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ShareKeyCounts(HashMap<u32, u32>);
 

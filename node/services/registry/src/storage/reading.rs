@@ -12,8 +12,8 @@ use crate::error::RegistryError;
 use crate::state::recipients::{RecentChanges, Replaced};
 use crate::storage::activity::{Action, Activity};
 
-/// Key in the cursor table: the cursor's hash and a [`Reading`], as JSON. Older versions do not update it, so it
-/// counts only with that hash.
+/// Key in the cursor table: the cursor's hash and a [`Reading`], as JSON. Older versions do not update it, so
+/// it counts only with that hash.
 const READING: &[u8] = b"reading";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "cursor" };
 

@@ -33,7 +33,8 @@ async fn node_at_head(
     node
 }
 
-/// Makes the registry that of a version which did not record its rules, and had accepted these validators too.
+/// Makes the registry that of a version which did not record its rules, and had accepted these validators
+/// too.
 fn make_older(dir: &Path, accepted: &[ValidatorRow]) {
     let db = loop {
         match RegistryDb::open(dir) {
@@ -228,8 +229,8 @@ fn no_checkpoint_is_written_while_blocks_are_disputed() {
     assert!(keeper.archive.write(4, &mut std::io::sink()).is_ok() && has_checkpoints(dir.path()));
 }
 
-/// A registry from a checkpoint of block 2. It has skipped validator 51 in block 3, gone on to block 5, and been
-/// upgraded and corrected.
+/// A registry from a checkpoint of block 2. It has skipped validator 51 in block 3, gone on to block 5, and
+/// been upgraded and corrected.
 fn corrected_after_a_checkpoint() -> (TempDir, Keeper) {
     let (source, _, writer) = one_validator();
     let file = source.path().join("file");

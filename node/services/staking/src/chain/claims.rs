@@ -249,7 +249,8 @@ impl Claims {
                     claim.hold(row.owner, row.members().collect());
                     by_share_key.extend(row.members().map(|share_key| (share_key, row.key)));
                 }
-                // The removal's block and cluster state are unknown, so assume the case with the longest wait.
+                // The removal's block and cluster state are unknown, so assume the case with the longest
+                // wait.
                 Row::Removed => {
                     claim.released = before.block.map(|block| block.number);
                     claim.released_before_by = Some(row.owner);

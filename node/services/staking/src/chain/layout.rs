@@ -411,8 +411,8 @@ impl Registry {
             Err(failure) => return Ok(ForkDate { layouts: own.layouts, doubt: doubt(failure.to_string()) }),
         };
         let mut date = ForkDate::of(&rules)?;
-        // A beacon node that is not upgraded looks like one whose chain has postponed the fork, until that chain
-        // finalizes without it.
+        // A beacon node that is not upgraded looks like one whose chain has postponed the fork, until that
+        // chain finalizes without it.
         if let Some(beacon) = self.beacon().filter(|_| date.layouts.proofs_from.is_none())
             && !beacon.finalized().await.is_ok_and(|epoch| epoch > expected)
         {

@@ -84,7 +84,8 @@ fn judge_depth(block: u64, head: u64, follow_distance: u64) -> Verdict {
     }
 }
 
-/// Judges the shares that are on chain, with the nonce that nodes count for them and the layout of their block.
+/// Judges the shares that are on chain, with the nonce that nodes count for them and the layout of their
+/// block.
 async fn judge_shares(
     registry: &Registry,
     history: &History,

@@ -34,8 +34,8 @@ impl Mover<'_> {
             .saturating_add(self.time_to_remove(&held, history))
             .saturating_add(self.longest_wait());
         let mut taken = registry.must_take(layout, within).await;
-        // The margin keeps a move from beginning too late. Once the validators are offline, it would only keep
-        // them so.
+        // The margin keeps a move from beginning too late. Once the validators are offline, it would only
+        // keep them so.
         if matches!(taken, Err(ChainError::Layout(_)))
             && held.is_empty()
             && self.are_stranded(&keys, history).await?

@@ -395,8 +395,8 @@ async fn a_safe_registers_removed_validators_until_the_last_day() {
     let moving = Moving::start().await;
     moving.remove_at(moving.fork - 6 * DAY).await;
     let name = moving.batch_name().await;
-    let mark = format!("DO NOT EXECUTE from {} on", date(moving.fork));
-    assert!(name.contains("register") && name.contains(&mark), "{name}");
+    let warning = format!("DO NOT EXECUTE from {} on", date(moving.fork));
+    assert!(name.contains("register") && name.contains(&warning), "{name}");
 
     // Epochs later it may run outside SSV, and then loses nothing by a refusal.
     moving.world.anvil.rpc.call("anvil_mine", &json!([40]));

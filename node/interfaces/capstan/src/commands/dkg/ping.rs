@@ -29,8 +29,8 @@ pub struct PingArgs {
     /// Ping only these operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',')]
     pub operators: Vec<OperatorId>,
-    /// Name of a built-in network, or a network file; operators of a protocol version that does not fit it now
-    /// are not ready
+    /// Name of a built-in network, or a network file; operators of a protocol version that does not fit it
+    /// now are not ready
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates

@@ -1,4 +1,5 @@
-//! The main network's beacon nodes schedule no Gloas. Either they were not upgraded, or the fork is postponed.
+//! The main network's beacon nodes schedule no Gloas. Either they were not upgraded, or the fork is
+//! postponed.
 //!
 //! The network is a file with the main network's chain id and contract, and without its bootnodes.
 
