@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { keyOf } from "../lib/keys.mjs";
 import { CLUSTER, range } from "../lib/plans.mjs";
 import { Report } from "../lib/report.mjs";
-import { checkBlocks, checkBlocksWithOneDead } from "../scenarios/default/blocks.mjs";
+import { checkBlocks, checkBlocksWithOneDead, checkPayloads } from "../scenarios/default/blocks.mjs";
 import { checkFailures } from "../scenarios/default/duties.mjs";
 
 const WINDOW = { from: 2, to: 6 };
@@ -12,10 +12,11 @@ const ZERO = "0x00";
 /** By slot: the proposer and whom it is to pay. 96 has just joined, 200 is the helper's, and in slot 6 operators are down. */
 const SLOTS = { 1: [0, "0xa5"], 2: [1, "0xa5"], 3: [40, "0xa6"], 4: [200, "0xab"], 5: [96, "0xa7"], 6: [70, "0xa7"] };
 
-/** Runs a check, and returns the first word of each line. `paid` changes whom a slot's block pays; null takes the block away. */
-async function verdicts(check, { paid = {}, ledgers, window = WINDOW } = {}) {
+/** Runs a check, and returns the first word of each line. `paid` changes whom a slot's block pays; null takes the block away. No block builds on the payload of the slot `withheld`. */
+async function verdicts(check, { paid = {}, withheld, ledgers, window = WINDOW } = {}) {
   const made = Object.entries(SLOTS).filter(([slot]) => paid[slot] !== null);
-  const blockOf = (proposer, recipient) => ({ message: { proposer_index: String(proposer), body: { execution_payload: { fee_recipient: recipient } } } });
+  const bidOf = (slot, recipient) => ({ fee_recipient: recipient, block_hash: slot, parent_block_hash: slot - 1 === withheld ? slot - 2 : slot - 1 });
+  const blockOf = (slot, proposer, recipient) => ({ version: "gloas", message: { proposer_index: String(proposer), body: { signed_execution_payload_bid: { message: bidOf(slot, recipient) } } } });
   const lines = [];
   const ctx = {
     report: new Report((line) => lines.push(line)),
@@ -27,7 +28,7 @@ async function verdicts(check, { paid = {}, ledgers, window = WINDOW } = {}) {
     isComplete: (slot) => slot !== 6,
     readLedgers: async () => new Map(ledgers.entries()),
     evidence: {
-      blocks: new Map(made.map(([slot, [proposer, owner]]) => [Number(slot), blockOf(proposer, paid[slot] ?? owner)])),
+      blocks: new Map(made.map(([slot, [proposer, owner]]) => [Number(slot), blockOf(Number(slot), proposer, paid[slot] ?? owner)])),
       proposerOf: (slot) => SLOTS[slot][0],
       // The operators hand in every block, whatever becomes of it.
       items: () => Object.entries(SLOTS).map(([slot, [proposer]]) => ({ key: keyOf("proposer", Number(slot), proposer) })),
@@ -45,6 +46,12 @@ test("one block that was handed in and is not in the chain fails the check, unle
 
 test("one block that pays a stranger or another owner fails the check, whenever it was made", async () => {
   for (const paid of [{ 1: ZERO }, { 2: ZERO }, { 3: "0xa5" }, { 5: ZERO }, { 6: ZERO }]) assert.equal(await verdicts(checkBlocks, { paid }), "PASS FAIL", JSON.stringify(paid));
+});
+
+test("one payload that is not in the chain fails the check, unless it was not due", async () => {
+  for (const withheld of [undefined, 1, 4, 5]) assert.equal(await verdicts(checkPayloads, { withheld }), "PASS", String(withheld));
+  for (const withheld of [2, 3]) assert.equal(await verdicts(checkPayloads, { withheld }), "FAIL", String(withheld));
+  assert.equal(await verdicts(checkPayloads, { window: { from: 4, to: 4 } }), "FAIL");
 });
 
 test("a chain without blocks of the clusters fails the check", async () => {

@@ -34,8 +34,7 @@
 //! 9. If logs are unavailable, a checkpoint that the contract confirms replaces them ([`CheckpointSource`]),
 //!    until a resync has audited it. Meanwhile our shares in it sign only if receipts prove them.
 //! 10. What was read under other rules is read again beside the duties. Only our shares whose registration
-//! may
-//!     have the wrong layout wait for that.
+//!     may have the wrong layout wait for that.
 //!
 //! # Deviations from the Go node
 //!

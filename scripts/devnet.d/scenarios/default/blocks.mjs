@@ -19,22 +19,21 @@ const isOurs = (ctx, slot) => ctx.members(slot, slot).has(ctx.evidence.proposerO
  * @param {Context} ctx
  * @param {Window} window
  */
-function checkPayloads(ctx, window) {
+export function checkPayloads(ctx, window) {
   const { blocks } = ctx.evidence;
   const newest = Math.max(...blocks.keys());
   const due = [...slotsOf(window)].filter((slot) => slot < newest && blocks.has(slot) && ctx.isComplete(slot) && isOurs(ctx, slot));
   const missing = accountPayloads({ window, blocks }).missing.filter((slot) => due.includes(slot));
-  ctx.report.check("each of these blocks has its payload in the chain", due.length > 0 && missing.length === 0, `${span(window)}: ${due.length - missing.length} of ${due.length}${examples(missing)}`);
+  ctx.report.check("while all four operators run, every such block has its payload in the chain", due.length > 0 && missing.length === 0, `${span(window)}: ${due.length - missing.length} of ${due.length}${examples(missing)}`);
 }
 
 /**
- * No block or payload is missing in the slots of the window in which all operators ran, and since genesis none pays a stranger.
+ * No block is missing in the slots of the window in which all operators ran, and since genesis none pays a stranger.
  * @param {Context} ctx
  * @param {Window} window
  */
 export function checkBlocks(ctx, window) {
   claimBlocks(ctx, window, { share: 1, claim: "while all four operators run, every block of the clusters is in the chain", isCounted: (_proposer, slot) => ctx.isComplete(slot) && isOurs(ctx, slot) });
-  checkPayloads(ctx, window);
   const ownerOf = recipientsOf(ctx);
   /** @param {number} validator */
   const recipientOf = (validator) => ownerOf(validator === VALIDATORS.joiner ? CHANGING_OWNER.first : validator);

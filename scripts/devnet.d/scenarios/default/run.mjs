@@ -6,7 +6,7 @@ import { Layout } from "../../lib/layout.mjs";
 import { Processes } from "../../lib/processes.mjs";
 import { span } from "../../lib/report.mjs";
 import { loadState } from "../../lib/state.mjs";
-import { checkBlocks, checkBlocksWithOneDead } from "./blocks.mjs";
+import { checkBlocks, checkBlocksWithOneDead, checkPayloads } from "./blocks.mjs";
 import { Context } from "./context.mjs";
 import { checkFailures, checkFinality, checkInclusion, checkMainJob, nextEpochStart } from "./duties.mjs";
 import { checkLostDuties, checkSecondLoss, comeBack, loseOne, loseSecond } from "./faults.mjs";
@@ -44,6 +44,7 @@ async function checkAllAlong(ctx, from) {
   const window = { from, to: ctx.slot - ENDING_SLOTS };
   await ctx.report.attempt("finality", () => checkFinality(ctx, 3));
   await ctx.report.attempt("the clusters' blocks", () => checkBlocks(ctx, window));
+  await ctx.report.attempt("the clusters' payloads", () => checkPayloads(ctx, window));
   await ctx.report.attempt("the failed duties", () => checkFailures(ctx, window));
 }
 
