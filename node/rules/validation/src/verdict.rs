@@ -61,7 +61,7 @@ impl Refusal {
         )
     }
 
-    /// The verdict of ssv 3.0.0. It ignores what its earlier releases still relay in good faith.
+    /// The verdict of ssv 3.0.0. Rejecting what it only ignores would penalise honest peers for relaying.
     const fn go_node_verdict(self) -> Verdict {
         match self {
             Self::DataTooBig
