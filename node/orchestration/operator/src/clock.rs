@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use common::time::{unix_micros, unix_millis};
-use types::rules::ChainRules;
+use types::rules::{ChainRules, Timetable};
 use types::{Epoch, Slot};
 
 /// Maximum time to sleep before reading the wall clock again.
@@ -35,6 +35,24 @@ impl SlotClock {
     /// Returns the slot length in milliseconds.
     pub(crate) fn slot_millis(&self) -> u64 {
         self.rules.network.slot_millis()
+    }
+
+    /// Returns the network's deadlines and waits.
+    #[must_use]
+    pub fn times(&self) -> Timetable {
+        self.rules.network.times()
+    }
+
+    /// Returns the Unix milliseconds at which `time` of `slot` has passed.
+    #[must_use]
+    pub fn at(&self, slot: Slot, time: Duration) -> u64 {
+        self.rules.millis_at(slot, time)
+    }
+
+    /// Returns how much of `slot` has passed, or zero before it begins.
+    #[must_use]
+    pub fn time_into(&self, slot: Slot) -> Duration {
+        Duration::from_millis(unix_millis().saturating_sub(self.slot_start_ms(slot)))
     }
 
     /// Returns the number of slots in an epoch.

@@ -1,9 +1,10 @@
 //! A network on its beacon chain: the one place where slots have wall-clock times.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::roles::EARLY_MILLIS;
-use super::{BeaconSpec, NetworkRules, Opening, RoleRules, RoundEnd, RulesError};
+use super::{BeaconSpec, NetworkRules, Opening, RoleRules, RoundEnd, RulesError, whole_millis};
 use crate::beacon::BeaconFork;
 use crate::ids::{Epoch, Round, Slot};
 use crate::role::{RunnerRole, SsvFork};
@@ -90,6 +91,12 @@ impl ChainRules {
     pub fn slot_start_millis(&self, slot: Slot) -> u64 {
         let genesis = self.beacon.genesis.genesis_time.saturating_mul(1000);
         genesis.saturating_add(slot.get().saturating_mul(self.network.slot_millis()))
+    }
+
+    /// Unix milliseconds of a time of the [`super::Timetable`] in a slot.
+    #[must_use]
+    pub fn millis_at(&self, slot: Slot, time: Duration) -> u64 {
+        self.slot_start_millis(slot).saturating_add(whole_millis(time))
     }
 
     /// The slot at a moment; `None` before genesis.

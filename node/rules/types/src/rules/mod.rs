@@ -10,7 +10,6 @@ mod beacon_forks;
 mod beacon_spec;
 mod builtin;
 mod chain;
-mod deadlines;
 mod error;
 mod file;
 mod forks;
@@ -20,7 +19,7 @@ mod gossip;
 mod lifecycle;
 mod roles;
 mod subnet;
-mod timeouts;
+mod timetable;
 
 use std::fmt;
 
@@ -39,7 +38,7 @@ pub use gossip::GossipLimits;
 pub use lifecycle::{ForkLifecycle, ForkWatch};
 pub use roles::{Opening, RoleRules, RoundBase, RoundEnd};
 pub use subnet::{SubnetId, Topic};
-pub use timeouts::RoundTimeouts;
+pub use timetable::{RoundTimeouts, Timetable, whole_millis};
 
 /// Everything about a network that does not come from its beacon chain. Built by [`NetworkRules::from_toml`]
 /// or [`NetworkRules::builtin`], which check the relations between the fields.

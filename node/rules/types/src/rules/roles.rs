@@ -3,7 +3,7 @@
 //! Source: `ssv-spec qbft/timeout.go`, `ssv message/validation/const.go`, `ssv protocol/v2/qbft/roundtimer`;
 //! for Gloas `SIPs sips/epbs_support.md`, `sips/qbft_round_timers_glamsterdam_non_proposer.md`.
 
-use super::{NetworkRules, SlotForks};
+use super::{NetworkRules, SlotForks, whole_millis};
 use crate::ids::Round;
 use crate::message::PartialSignatureType;
 use crate::role::RunnerRole;
@@ -57,8 +57,8 @@ impl NetworkRules {
         if !role.exists_in(forks) {
             return None;
         }
-        let votes = Some(RoundBase::SlotStart(self.votes_due_millis(forks.beacon)));
-        let aggregates = Some(RoundBase::SlotStart(self.aggregates_due_millis(forks.beacon)));
+        let votes = Some(RoundBase::SlotStart(whole_millis(self.times().votes_due(forks.beacon))));
+        let aggregates = Some(RoundBase::SlotStart(whole_millis(self.times().aggregates_due(forks.beacon))));
         let long = Some(self.slots_per_epoch().saturating_add(LATE_SLOT_ALLOWANCE));
         let short = Some(LATE_SLOT_ALLOWANCE.saturating_add(1));
         let (round_base, max_round, ttl_slots, partial_types): (_, _, _, &'static [Type]) = match role {

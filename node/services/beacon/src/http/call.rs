@@ -1,9 +1,11 @@
 //! The kinds of Beacon API call, and the time budget of each.
 //!
 //! A kind names its call everywhere: in the budget table, errors, logs and metric labels. Timeouts are
-//! computed once from the slot length ([`Budgets::for_slot`]); no call site hard-codes one.
+//! taken once from the timetable ([`Budgets::for_slot`]); no call site hard-codes one.
 
 use std::time::Duration;
+
+use types::rules::Timetable;
 
 types::named_enum! {
     /// A kind of call (beacon-APIs operation), without its arguments.
@@ -127,7 +129,7 @@ impl Call {
     /// Whether an error status for this call says nothing about the beacon node's health. Nodes return 500
     /// for a known block, a blinded one whose payload they lack, and anything for a builder they cannot
     /// reach. Duties work without headers, and without liveness and rewards, which some clients serve only
-    /// with a flag.
+    /// with a flag. Prysm answers 503 for payload attestation data that may still change.
     #[must_use]
     pub(crate) const fn is_refused_with_any_status(self) -> bool {
         matches!(
@@ -138,6 +140,7 @@ impl Call {
                 | Self::SubmitBuilderPreferences
                 | Self::SubmitExit
                 | Self::Header
+                | Self::PayloadAttestationData
                 | Self::Liveness
                 | Self::Rewards
         )
@@ -204,6 +207,8 @@ pub struct Budget {
 /// Time limits for every kind of call, and background task intervals.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Budgets {
+    /// The timetable from which the others are taken.
+    pub times: Timetable,
     /// Reads that a duty waits for: attestation data, aggregates, contributions.
     pub data: Budget,
     /// How long after the request to wait for more attestation data once some is usable.
@@ -245,38 +250,29 @@ pub struct Budgets {
 }
 
 impl Budgets {
-    /// The budgets of a chain with this slot length. Source: ssv `beacon/goclient` (5 s common, 60 s long, 1
-    /// s reconnect at a 12 s slot), scaled with the slot where a duty waits.
+    /// The budgets of a chain with this slot length.
     #[must_use]
     pub fn for_slot(slot: Duration) -> Self {
-        let floor = Duration::from_millis(500);
-        let common = Budget {
-            total: (slot * 5 / 12).max(floor),
-            hedge_delay: (slot / 12).max(Duration::from_millis(100)),
-        };
+        let times = Timetable::new(slot);
+        let common = Budget { total: times.request_timeout(), hedge_delay: times.request_hedge() };
         Self {
-            // After a third of a slot an attestation gradually loses value; a silent node delays it by 1/48
-            // slot.
-            data: Budget {
-                total: (slot / 3).max(floor),
-                hedge_delay: (slot / 48).max(Duration::from_millis(50)),
-            },
-            choice: (slot / 24).max(Duration::from_millis(50)),
-            // As long as a block is useful: a node that timed out earlier and was retried would build two.
-            block: Budget { total: (slot / 2).max(floor), hedge_delay: (slot / 6).max(floor / 2) },
+            times,
+            data: Budget { total: times.data_timeout(), hedge_delay: times.data_hedge() },
+            choice: times.data_choice(),
+            block: Budget { total: times.block_timeout(), hedge_delay: times.block_hedge() },
             keep_up: slot * 32,
-            submit: Budget { total: (slot * 5 / 12).max(floor), hedge_delay: Duration::from_millis(100) },
+            submit: Budget { hedge_delay: times.retry_pause(), ..common },
             common,
-            duties: Budget { total: Duration::from_secs(60), ..common },
-            bulk: Budget { total: Duration::from_secs(60), hedge_delay: slot },
+            duties: Budget { total: times.bulk_timeout(), ..common },
+            bulk: Budget { total: times.bulk_timeout(), hedge_delay: slot },
             events_open: Budget { total: Duration::from_secs(3_600), ..common },
             events_deaf: slot * 2,
-            events_look: slot / 2,
-            events_pause: (slot / 12).min(Duration::from_secs(1)),
-            probe: slot.min(Duration::from_secs(12)),
-            retry: (slot / 3).clamp(Duration::from_millis(250), Duration::from_secs(5)),
+            events_look: times.events_poll(),
+            events_pause: times.events_pause(),
+            probe: times.probe_pause(),
+            retry: times.failed_probe_pause(),
             reverify: Duration::from_secs(300),
-            connect: (slot / 6).clamp(Duration::from_millis(500), Duration::from_secs(2)),
+            connect: times.connect_timeout(),
             idle: (slot * 4).max(Duration::from_secs(60)),
         }
     }

@@ -1,5 +1,7 @@
 //! How long a round of consensus lasts. Timers and the rule that estimates the round read the same numbers.
 
+use std::time::Duration;
+
 use crate::ids::Round;
 
 /// Round lengths in milliseconds.
@@ -46,6 +48,31 @@ impl RoundTimeouts {
     #[must_use]
     pub const fn of_slot(slot_millis: u64) -> Self {
         Self::new(slot_millis / 6, slot_millis.saturating_mul(10))
+    }
+
+    /// Assumed: the length of a block's round at other clients. It is ours, on local networks too.
+    #[must_use]
+    pub const fn peer_block_round(&self) -> Duration {
+        Duration::from_millis(self.proposer_ms)
+    }
+
+    /// The longest wait for a better block: 1.25 s of a round of 1.5 s. An operator without builders starts
+    /// its round at once, and leaves it before the proposal of a leader that waits longer.
+    #[must_use]
+    pub const fn block_choice(&self) -> Duration {
+        Duration::from_millis(self.proposer_ms.saturating_sub(self.proposer_ms / 6))
+    }
+
+    /// Assumed: two operators' clocks differ by at most this, 1 s of a quick round of 2 s.
+    #[must_use]
+    pub const fn clock_margin(&self) -> Duration {
+        Duration::from_millis(self.quick_ms / 2)
+    }
+
+    /// The share of a quick round for each of round change, proposal, prepare and commit: 0.5 s of 2 s.
+    #[must_use]
+    pub const fn step(&self) -> Duration {
+        Duration::from_millis(self.quick_ms / 4)
     }
 
     /// Length of one round.

@@ -1,0 +1,1 @@
+//! Holds that the waits fit their deadlines.
