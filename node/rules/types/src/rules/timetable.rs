@@ -85,9 +85,6 @@ use crate::beacon::BeaconFork;
 
 pub use rounds::RoundTimeouts;
 
-/// The slot in which the entries are written.
-const PUBLIC_SLOT_MILLIS: u64 = 12_000;
-
 /// The deadlines and waits of a chain. Get it from [`super::NetworkRules::times`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timetable {
@@ -95,6 +92,9 @@ pub struct Timetable {
 }
 
 impl Timetable {
+    /// The public networks' timetable, in whose slot the entries are written.
+    pub const PUBLIC: Self = Self { slot_millis: 12_000 };
+
     /// The timetable of a chain whose slots have this length.
     #[must_use]
     pub fn new(slot: Duration) -> Self {
@@ -128,7 +128,7 @@ impl Timetable {
     }
 
     const fn scaled(self, millis: u64) -> Duration {
-        Duration::from_millis(self.slot_millis.saturating_mul(millis) / PUBLIC_SLOT_MILLIS)
+        Duration::from_millis(self.slot_millis.saturating_mul(millis) / Self::PUBLIC.slot_millis)
     }
 }
 

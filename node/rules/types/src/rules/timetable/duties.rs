@@ -38,6 +38,20 @@ entries! {
     block_propagation = 500;
 }
 
+// Publishing a block and its payload, at each beacon node.
+entries! {
+    /// The first pause before either is sent again, or the node is asked whether it has the block.
+    publish_retry = 50;
+    /// The longest such pause until the payload is due. Also the wait for the block's answer before the node
+    /// is asked.
+    max_publish_pause = 375;
+    /// A request that is unanswered for so long gets a second beside it. Also the longest pause once the
+    /// payload is due.
+    publish_stall = 2_000;
+    /// A node that has not shown that it has the block gets the payload all the same.
+    payload_last_call_at = 5_500;
+}
+
 // Attestations and sync committee messages.
 entries! {
     /// A block is timely if it arrives this long before attestations are due. Others may get it later.
@@ -88,7 +102,7 @@ entries! {
     /// The same for a duty with contributions, which must be in time for the next block.
     own_votes_wait_with_sync = 1_000;
     /// A duty that has some of its aggregates waits this long for the rest.
-    missing_aggregates_wait = 500;
+    missing_aggregates_wait = 750;
     /// They are collected for this long before they are submitted.
     aggregate_batch = 20;
 }
@@ -97,10 +111,12 @@ entries! {
 entries! {
     /// The pause before a request that a duty waits for is made again.
     retry_pause = 100, fixed;
-    /// The longest such pause for a read. Also between two early looks at payload attestation data.
-    max_read_retry_pause = 500;
+    /// The longest such pause for a read.
+    max_read_retry_pause = 500, min 100;
     /// The longest such pause for a submission, or a lookup of duties.
-    max_submit_retry_pause = 1_000;
+    max_submit_retry_pause = 1_000, min 100;
+    /// Between two looks at whether a payload attestation can be signed before it is due.
+    payload_votes_poll = 500;
     /// An epoch's first slot waits for duties that the beacon nodes name only now, then goes without.
     first_duties_until = 2_000;
     /// The scheduler looks for duties that it has learned of late.
