@@ -1,16 +1,15 @@
-//! Fetches the best block built by a deadline, and publishes through all beacon nodes.
+//! Fetches the best block built by a deadline.
 //!
 //! Every beacon node on the chosen head (`belief`) is asked concurrently, and only once: it falls back to a
 //! local payload if its relay is silent, and a retry would build a second block. It is asked again, without
 //! builders, only if it fails, or at the last moment that can save the slot. A lagging node would build on an
 //! old parent, and one that was recently offline would miss attestations, so these are asked only if the
-//! others fail or are silent. Requests prefer SSZ but accept JSON; submissions use SSZ, or JSON for a node
-//! that rejects it. Body sizes are limited ([`crate::http::MAX_BODY`]). For Gloas and later, see `payloads`.
+//! others fail or are silent. Requests prefer SSZ but accept JSON. Body sizes are limited
+//! ([`crate::http::MAX_BODY`]). For Gloas and later, see `payloads`.
 
-use crate::api::builders::{BuilderConfig, BuilderEntry};
+use crate::api::builders::{BidTerms, BuilderConfig};
 use crate::api::offers::{BlockOffer, PayloadFacts, ReportedValue, sort_by_worth};
 use crate::api::payloads;
-use crate::ask::broadcast::Outgoing;
 use crate::ask::panel::Chosen;
 use crate::belief::question::{Basis, Question};
 use crate::http::call::Call;
@@ -28,8 +27,8 @@ use serde_json::value::RawValue;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
+use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
-use types::beacon::{AnyProposedBlock, AnySignedProposal};
 use types::{Address, BeaconFork, PresetName, Root, SignatureBytes, Slot};
 
 /// The point at infinity, used as the RANDAO reveal of a block that nobody will sign.
@@ -135,9 +134,10 @@ impl BuiltBlock {
     }
 
     fn offer(&self, node: &Node, request: &BlockRequest) -> BlockOffer {
-        let is_its = |entry: &&BuilderEntry| self.builder_url.as_ref().is_some_and(|url| *url == entry.url);
-        let entry = request.builders.builders.iter().find(is_its);
-        let terms = entry.map_or((request.boost, 0), |entry| (entry.boost, entry.max_execution_payment));
+        // A gossiped bid cannot promise a payment.
+        let is_direct = self.builder_url.is_some() || PayloadFacts::of(&self.proposal).promised_wei > 0;
+        let direct = is_direct.then(|| request.builders.terms_of(self.builder_url.as_ref())).flatten();
+        let terms = direct.unwrap_or(BidTerms { boost: request.boost, max_execution_payment: 0 });
         BlockOffer::new(node.name.clone(), (&self.proposal, self.payload.as_ref()), self.said, terms)
     }
 }
@@ -235,31 +235,6 @@ impl BeaconNodes {
             node: offers.first()?.node.clone(),
             offers,
         })
-    }
-
-    /// Publishes a signed block through every beacon node: a full one with its blobs, or a blinded one for
-    /// the node or its relay to unblind. Returns once one accepts it; a node that already has the block also
-    /// returns 2xx.
-    ///
-    /// # Errors
-    /// See [`BeaconError`](crate::BeaconError); no node took it.
-    pub async fn publish_block(&self, proposal: &AnySignedProposal) -> Result<()> {
-        let path =
-            if proposal.is_blinded() { "/eth/v2/beacon/blinded_blocks" } else { "/eth/v2/beacon/blocks" };
-        // Before Gloas there are no bids, and computing the root would hash all transactions.
-        let builder =
-            proposal.fork().is_gloas().then(|| self.bids().builder_of(proposal.block_root())).flatten();
-        let fork = proposal.fork().name();
-        let request = Request::post_ssz(path.into(), proposal.as_ssz_bytes().into());
-        let request = request.version(fork).builder_url(builder.clone());
-        let proposal = Arc::new(proposal.clone());
-        let in_json = move || {
-            let body = serde_json::to_vec(proposal.as_ref()).ok()?;
-            Some(Request::post(path.into(), body.into()).version(fork).builder_url(builder.clone()))
-        };
-        self.submit(Call::PublishBlock, Outgoing::with_json_fallback(request, Box::new(in_json)))
-            .await
-            .map(|_| ())
     }
 }
 

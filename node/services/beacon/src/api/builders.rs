@@ -1,10 +1,12 @@
 //! A proposer's builder settings, from Gloas on.
 
 use crate::http::quoted::Quoted;
+use reqwest::header::HeaderValue;
 use serde::Serialize;
 use std::fmt;
 use types::PublicKeyBytes;
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
+use url::Url;
 
 /// The builders that a beacon node asks for bids, and the minimum that a bid must pay.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -39,6 +41,15 @@ impl fmt::Debug for BuilderEntry {
     }
 }
 
+/// How a bid is weighed against other blocks.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BidTerms {
+    /// Its weight, in percent.
+    pub boost: u64,
+    /// How much of a promised payment counts, in gwei.
+    pub max_execution_payment: u64,
+}
+
 /// The body of the request for a block (beacon-APIs `BuilderConfig`).
 #[derive(Serialize)]
 pub(crate) struct Body<'a> {
@@ -58,6 +69,25 @@ struct EntryBody<'a> {
 }
 
 impl BuilderConfig {
+    /// Returns the terms of a bid from one of these builders, for which a beacon node has sent `named` as
+    /// `Eth-Builder-Url`. `None` if there is no builder.
+    ///
+    /// Several entries may have that URL, as relays behind one sidecar do, and any may be meant if none has
+    /// it. The bid then gets the lowest of their terms.
+    pub(crate) fn terms_of(&self, named: Option<&HeaderValue>) -> Option<BidTerms> {
+        // Lighthouse 9.0.0 returns the URL as it has parsed it, which adds a slash after the host.
+        let named = named.and_then(|url| Url::parse(url.to_str().ok()?).ok());
+        let is_named = |entry: &&BuilderEntry| named.is_some() && Url::parse(&entry.url).ok() == named;
+        let mut possible: Vec<_> = self.builders.iter().filter(is_named).collect();
+        if possible.is_empty() {
+            possible.extend(&self.builders);
+        }
+        Some(BidTerms {
+            boost: possible.iter().map(|entry| entry.boost).min()?,
+            max_execution_payment: possible.iter().map(|entry| entry.max_execution_payment).min()?,
+        })
+    }
+
     /// Builds the request body. `boost` is the weight of gossiped bids.
     pub(crate) fn body(&self, boost: u64) -> Body<'_> {
         let builders = self.builders.iter().map(|entry| EntryBody {

@@ -1,5 +1,6 @@
 //! Which of several beacon nodes' blocks is proposed (`decisions/0134-the-best-block.md`).
 
+use crate::api::builders::BidTerms;
 use crate::http::Reply;
 use crate::http::error::NodeName;
 use std::cmp::Reverse;
@@ -142,6 +143,8 @@ pub struct BlockOffer {
     pub is_builders: bool,
     /// What the payload pays the proposer, if known.
     pub payload_wei: Option<u128>,
+    /// The part of that which is promised beyond what its builder is trusted with, and so does not count.
+    pub untrusted_wei: u128,
     /// The block's consensus layer reward, if reported.
     pub consensus_wei: Option<u128>,
     /// The boost factor for a builder's payload, in percent.
@@ -153,10 +156,10 @@ impl BlockOffer {
         node: NodeName,
         (block, payload): (&AnyProposedBlock, Option<&OwnPayload>),
         said: ReportedValue,
-        (boost, max_execution_payment): (u64, u64),
+        BidTerms { boost, max_execution_payment }: BidTerms,
     ) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
-        let untrusted =
+        let untrusted_wei =
             facts.promised_wei.saturating_sub(u128::from(max_execution_payment).saturating_mul(WEI_PER_GWEI));
         let is_builders = facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local);
         // Prysm reports 0 for a value it has not computed. A local payload can be worth 0, but no builder
@@ -167,7 +170,9 @@ impl BlockOffer {
             facts,
             boost,
             is_builders,
-            payload_wei: payload_wei.or(facts.bid_wei.map(|wei| wei.saturating_sub(untrusted))),
+            // Of a bid, Lighthouse 9.0.0 reports all that is promised, and Prysm 7.5.0 nothing of that.
+            payload_wei: facts.bid_wei.or(payload_wei),
+            untrusted_wei,
             consensus_wei: said.consensus_wei.filter(|wei| *wei > 0),
         }
     }
@@ -200,7 +205,8 @@ pub(crate) fn sort_by_worth<T>(offers: &mut [(BlockOffer, T)], fee_recipient: Op
             boost => (OriginRank::ByValue, boost.into()),
         };
         let consensus = offer.consensus_wei.filter(|_| counts_consensus).unwrap_or_default();
-        let payload = offer.payload_wei.unwrap_or_default().saturating_mul(weight);
+        let trusted = offer.payload_wei.unwrap_or_default().saturating_sub(offer.untrusted_wei);
+        let payload = trusted.saturating_mul(weight);
         let value = payload.saturating_add(consensus.saturating_mul(NEUTRAL_BOOST));
         (is_apart(offer.facts), offer.has_wrong_fee_recipient(fee_recipient), choice, Reverse(value))
     });
@@ -237,6 +243,7 @@ mod tests {
             boost: 100,
             is_builders,
             payload_wei,
+            untrusted_wei: 0,
             consensus_wei: Some(10),
         }
     }

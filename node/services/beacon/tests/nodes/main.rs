@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod aggregation;
+mod bids;
 mod blocks;
 mod choice;
 mod clients;
@@ -17,6 +18,7 @@ mod justified;
 mod optimistic;
 mod payout;
 mod prysm;
+mod publishing;
 mod reads;
 mod refusals;
 mod registrations;
