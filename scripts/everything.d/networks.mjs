@@ -34,6 +34,7 @@ const EXTRAS = {
   newcomer: { option: "--machine", reads: [...PACKAGING, ...UNITS, "deploy/manual/QUICK-START.md", "deploy/eth-docker"] },
   install: { option: "--install", reads: [...INSTALL_PAGES, ...UNITS, "deploy/compose", "node/interfaces/capstan/tests/released/data"] },
   large: { option: "--geth" },
+  lighthouse: { option: "--geth", reads: ["deploy/alerts.yml"] },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },
   signer: { reads: SIGNER_PAGES },

@@ -168,6 +168,7 @@ const SLICES = {
   // Three epochs are enough for its claims.
   "real-clients": [{ ...network("prysm", 28), env: { CAPSTAN_PRYSM_EPOCHS: "3" } }, network("reth", 6)],
   "other-nodes": [network("go-node", 23), network("go-and-back", 8), network("ssv-dkg", 2)],
+  lighthouse: [network("lighthouse", 30)],
   anchor: [network("anchor", 16)],
   chart: [
     script("chart", 8, `scripts/chart --binary ${PROGRAMS}/capstan --dir .everything/chart`, {

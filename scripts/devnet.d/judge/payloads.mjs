@@ -1,5 +1,6 @@
 // The judgements about Gloas over one window of slots: pure functions of the chain's blocks.
 import { inWindow, slotsOf } from "../lib/window.mjs";
+import { bitvector } from "../network/evidence/votes.mjs";
 /** @import { Attestation, Block, Blocks, SlotDuty, Window } from "../lib/types.mjs" */
 
 /** @param {Block} block */
@@ -66,6 +67,16 @@ export function accountStatuses({ window, blocks, votesOf }) {
 const bitsIn = (hex) => [...BigInt(hex).toString(2)].filter((bit) => bit === "1").length;
 
 /**
+ * A block's payload attestations that say of a slot's payload what is so.
+ * @param {Block} block
+ * @param {number} slot
+ * @param {boolean | undefined} isFull
+ */
+function rightVotesIn({ message: { body } }, slot, isFull) {
+  return (body.payload_attestations ?? []).filter(({ data }) => Number(data.slot) === slot && data.payload_present === isFull);
+}
+
+/**
  * Seats of the payload timeliness committees whose vote is in the next block, where there is one. All of a slot's votes are about one block, and
  * should agree with the chain on its payload.
  * @param {{ window: Window, blocks: Blocks, seats: number }} input
@@ -77,12 +88,32 @@ export function accountSeats({ window, blocks, seats }) {
   for (const slot of slotsOf(window)) {
     const next = blocks.get(slot + 1);
     if (!fullAt.has(slot) || !next) continue;
-    const { payload_attestations: all = [] } = next.message.body;
-    const votes = all.filter(({ data }) => Number(data.slot) === slot && data.payload_present === fullAt.get(slot));
+    const votes = rightVotesIn(next, slot, fullAt.get(slot));
     const right = votes.reduce((sum, { aggregation_bits: bits }) => sum + bitsIn(bits), 0);
     account.due += seats;
     account.right += right;
     if (right < seats) account.missing.push(`${slot}:${right}`);
+  }
+  return account;
+}
+
+/**
+ * The same for the seats of some validators. `committees` has, by slot, the validator of each seat.
+ * @param {{ blocks: Blocks, committees: Map<number, number[]>, validators: Set<number> }} input
+ */
+export function accountOurSeats({ blocks, committees, validators }) {
+  const fullAt = new Map(told(blocks).map(({ slot, isFull }) => [slot, isFull]));
+  /** @type {{ due: number, right: number, missing: string[] }} */
+  const account = { due: 0, right: 0, missing: [] };
+  for (const [slot, members] of committees) {
+    const next = blocks.get(slot + 1);
+    if (!fullAt.has(slot) || !next) continue;
+    const voted = new Set(rightVotesIn(next, slot, fullAt.get(slot)).flatMap(({ aggregation_bits: bits }) => bitvector(bits)));
+    const seats = [...members.keys()].filter((seat) => validators.has(members[seat]));
+    const right = seats.filter((seat) => voted.has(seat)).length;
+    account.due += seats.length;
+    account.right += right;
+    if (right < seats.length) account.missing.push(`${slot}:${right}/${seats.length}`);
   }
   return account;
 }

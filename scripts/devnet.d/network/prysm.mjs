@@ -1,22 +1,16 @@
 // Prysm's beacon nodes: their genesis and keys, and how each is started.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { BeaconApi } from "../lib/beacon-api.mjs";
 import { givenProgram } from "../lib/given.mjs";
-import { bytesOf } from "../lib/hex.mjs";
 import { CHAIN_ID } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
-import { slotsOf, windowOf } from "../lib/window.mjs";
-/** @import { BeaconConfig } from "@lodestar/config" */
-/** @import { BeaconStateFulu } from "@lodestar/state-transition" */
-/** @import { Plan } from "../lib/types.mjs" */
+import { FORK_VERSIONS, HOST, createIdentity, genesisOf } from "./real-nodes.mjs";
 /** @import { Network } from "./network.mjs" */
+/** @import { Genesis } from "./real-nodes.mjs" */
 /** @import { BeaconOptions } from "./setup/consensus.mjs" */
 
-const HOST = "127.0.0.1";
 /** From the base port, and one more for the second node. */
 const PORTS = { grpc: 81, p2p: 83 };
-/** Prysm refuses a configuration that shares a fork version with a network that it knows. */
-const FORK_VERSIONS = Object.fromEntries(["GENESIS", "ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"].map((fork, at) => [`${fork}_FORK_VERSION`, `0x${at + 1}0000038`]));
 /** In all else the chain is as the main network, in Prysm as in the library that makes the genesis. */
 const OWN_KEYS = ["PRESET_BASE", "CONFIG_NAME", "SECONDS_PER_SLOT", "SLOT_DURATION_MS", "MIN_GENESIS_TIME", "SHARD_COMMITTEE_PERIOD", "DEPOSIT_CHAIN_ID", "DEPOSIT_NETWORK_ID"];
 
@@ -31,26 +25,6 @@ function chainFile(values) {
   return `${keys.map((key) => `${key}: ${values[key]}\n`).join("")}BLOB_SCHEDULE: []\n`;
 }
 
-/** @typedef {{ config: BeaconConfig, state: BeaconStateFulu }} Genesis */
-
-/**
- * The beginning of a chain that Prysm takes.
- * @param {Plan} plan
- * @param {{ genesisTime: number, secondsPerSlot: number, executionHead: string }} chain
- * @returns {Promise<Genesis>}
- */
-async function genesisOf({ validators, shardCommitteePeriod, forks, helper }, chain) {
-  const { createGenesis } = await import("./beacon/genesis.mjs");
-  const overrides = Object.fromEntries(Object.entries(FORK_VERSIONS).map(([key, version]) => [key, bytesOf(version)]));
-  const genesis = createGenesis({ ...chain, validators, shardCommitteePeriod, fuluEpoch: forks.fulu, gloasEpoch: Infinity, overrides });
-  const state = /** @type {BeaconStateFulu} */ (genesis.state);
-  // There is no deposit contract whose blocks a proposer could vote on.
-  state.depositRequestsStartIndex = BigInt(state.eth1DepositIndex);
-  // A share without a history signs no block in the first slots after its start: those of epoch 0 are the helper's.
-  if (helper) for (const slot of slotsOf(windowOf(0))) state.proposerLookahead.set(slot, helper.first);
-  return { config: genesis.config, state };
-}
-
 /**
  * @param {Network} net
  * @param {Genesis} genesis
@@ -61,22 +35,6 @@ async function writeChain({ layout }, { config, state }) {
   writeFileSync(files.config, chainFile(chainConfigToJson(config)));
   writeFileSync(files.state, state.serialize());
   return files;
-}
-
-/**
- * Without discovery Prysm does not tell its address, so its key is made here: it is of the same kind as an operator's.
- * @param {Network} net
- * @param {string} name
- * @param {number} p2pPort
- */
-async function createIdentity({ layout, capstan }, name, p2pPort) {
-  mkdirSync(layout.path(name), { recursive: true, mode: 0o700 });
-  const key = layout.path(name, "network.key");
-  await capstan.newNetworkKey({ out: key });
-  const { peer_id: id } = await capstan.networkKey({ key, networkFile: layout.networkFile, address: HOST, tcpPort: p2pPort, udpPort: p2pPort });
-  // Prysm takes the end of the line for a part of the key.
-  writeFileSync(key, readFileSync(key, "utf8").trim());
-  return { key, p2pPort, address: `/ip4/${HOST}/tcp/${p2pPort}/p2p/${id}` };
 }
 
 /**
@@ -98,7 +56,7 @@ export async function startNode({ layout, processes }, { name, url }) {
 export async function startNodes(net, { genesisTime, secondsPerSlot, engine }) {
   if (!engine) throw new Error("Prysm needs a real execution client");
   const { layout } = net;
-  const files = await writeChain(net, await genesisOf(net.plan, { genesisTime, secondsPerSlot, executionHead: engine.head }));
+  const files = await writeChain(net, await genesisOf(net.plan, { genesisTime, secondsPerSlot, executionHead: engine.head, firstProposer: net.plan.helper?.first }));
   const nodes = await Promise.all(layout.beacons.map(async (node, at) => ({ ...node, ...(await createIdentity(net, node.name, layout.basePort + PORTS.p2p + at)) })));
   for (const [at, { name, port, key, p2pPort }] of nodes.entries()) {
     const flags = {

@@ -13,7 +13,7 @@ import { formatTable, snapshot } from "./table.mjs";
 /** @import { Snapshot } from "./table.mjs" */
 
 /** What an earlier network may have left in the folder. */
-const LEFT_BEHIND = ["execution", "beacon", "beacon-b", "operators", "accounts", "staking", "ceremonies", "certificates.pem", "logs", "run", "network.json", "network.toml"];
+const LEFT_BEHIND = ["execution", "beacon", "beacon-b", "witness", "validator-clients", "operators", "accounts", "staking", "ceremonies", "certificates.pem", "logs", "run", "network.json", "network.toml"];
 
 export function stepPrinter() {
   const start = Date.now();

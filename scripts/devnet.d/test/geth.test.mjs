@@ -9,7 +9,7 @@ import { clusterValidators } from "../lib/plans.mjs";
 
 process.env.LODESTAR_PRESET = "minimal";
 const { checkBlobs } = await import("../network/beacon/blobs.mjs");
-const { accountProposals } = await import("../scenarios/geth/judge.mjs");
+const { accountProposals } = await import("../judge/proposals.mjs");
 const { GETH } = await import("../scenarios/geth/run.mjs");
 
 /** The commitment of the empty blob, and its well-known hash. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addsUp, judgeExports, parseCsv, weiOf } from "../scenarios/income/judge.mjs";
+import { addsUp, judgeExports, parseCsv, weiOf } from "../judge/income/exports.mjs";
 
 const MIDNIGHT = Date.parse("2027-02-01T00:00:00Z") / 1000;
 const epoch = (number, closing, opening, gain, rest) => ({ time: MIDNIGHT + (number - 1) * 384, closing, opening, gains: { "0xfe": gain }, withdrawals: [], blocks: [], ...rest });

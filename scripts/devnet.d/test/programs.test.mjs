@@ -1,6 +1,7 @@
 // The scenarios with ready programs: that they never pass without these, their plans, and their judgements.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { badDuties } from "../judge/real-nodes.mjs";
 import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
 import { packageDir, repository } from "../lib/layout.mjs";
@@ -9,11 +10,11 @@ import { clusterValidators, range } from "../lib/plans.mjs";
 import { refusalsIn, verdictsIn as anchorVerdictsIn } from "../scenarios/anchor/judge.mjs";
 import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
-import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
+import { countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
 
 test("without its program a scenario says that it did not run, and fails", async () => {
-  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE", anchor: "CAPSTAN_ANCHOR" })) {
+  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", lighthouse: "CAPSTAN_LIGHTHOUSE", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE", anchor: "CAPSTAN_ANCHOR" })) {
     const { code, stdout, stderr } = await capture("scripts/devnet", ["check", name, "--binary", "absent", "--dir", "target/no-network"], { cwd: repository, env: { [variable]: "" } });
     assert.deepEqual([code, stdout], [1, ""]);
     assert.match(stderr, new RegExp(`did not run: set ${variable} `));

@@ -1,63 +1,21 @@
 // Every role's duties, by the chain and the beacon node. None of it is an operator's word.
 import { PTC_SIZE } from "@lodestar/params";
 import { claimBlocks, claimSync, claimVotes } from "../../judge/claims.mjs";
+import { dueIn } from "../../judge/due.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { leaderOf } from "../../judge/leaders.mjs";
-import { selectedIn } from "../../judge/ledger-claims.mjs";
 import { accountPayloads, accountSeats } from "../../judge/payloads.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
-import { post } from "../../lib/http.mjs";
-import { keyOf } from "../../lib/keys.mjs";
 import { valueAt } from "../../lib/maps.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
 import { examples, inPercent, span } from "../../lib/report.mjs";
-import { inWindow, slotsOf } from "../../lib/window.mjs";
+import { slotsOf } from "../../lib/window.mjs";
 import { FORK_EPOCH, clientOf, nameOf } from "./plan.mjs";
 /** @import { SlotDuty, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
 /** Of each role's duties. */
 const DONE_SHARE = 0.99;
-
-/**
- * The committee's seats in the payload timeliness committees, which the beacon node tells only while the epoch lasts.
- * @param {Network} net
- * @param {number} epoch
- * @returns {Promise<SlotDuty[]>}
- */
-export async function seatsIn({ layout, plan }, epoch) {
-  if (epoch < FORK_EPOCH) return [];
-  /** @type {{ data: { slot: string, validator_index: string }[] }} */
-  const { data } = await post(`${layout.beaconUrl}/eth/v1/validator/duties/ptc/${epoch}`, clusterValidators(plan).map(String));
-  return data.map(({ slot, validator_index: index }) => ({ slot: Number(slot), validator: Number(index) }));
-}
-
-/**
- * The keys of the committee's duties in the window, by role.
- * @param {Network} net
- * @param {Window} window
- * @param {SlotDuty[]} seats
- */
-async function dueIn(net, window, seats) {
-  const { evidence, plan } = net;
-  const ours = new Set(clusterValidators(plan));
-  const slots = [...slotsOf(window)];
-  const proposers = [...evidence.epochs.values()].flatMap((duties) => duties.proposers);
-  /** @type {Record<string, SlotDuty[]>} */
-  const byRole = {
-    attester: evidence.duties,
-    sync_committee: slots.flatMap((slot) => evidence.syncDutiesOf(slot).map(({ validator }) => ({ slot, validator }))),
-    // Without a block there is nothing to attest to.
-    payload_attester: seats.filter(({ slot }) => evidence.blocks.has(slot)),
-    proposer_preferences: proposers.filter(({ slot }) => slot >= firstSlotOf(FORK_EPOCH)),
-  };
-  const due = (await selectedIn(net, window)).keys;
-  for (const [role, duties] of Object.entries(byRole)) {
-    const counted = duties.filter(({ slot, validator }) => ours.has(validator) && inWindow(window, slot));
-    due.set(role, new Set(counted.map(({ slot, validator }) => keyOf(role, slot, validator))));
-  }
-  return due;
-}
 
 /**
  * What the beacon node took of a role: in the slots that each client leads, and from whom.

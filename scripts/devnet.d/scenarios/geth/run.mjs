@@ -1,21 +1,20 @@
 // The main job on a real geth: through Fulu, Gloas and Amsterdam the chain finalizes on Capstan's votes, and its blocks carry transactions and blobs.
-import { claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
+import { claimVotes, noteRefusals } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
+import { readProposals } from "../../judge/proposals.mjs";
 import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { request } from "../../lib/http.mjs";
-import { clusterValidators } from "../../lib/plans.mjs";
 import { examples, inPercent, span } from "../../lib/report.mjs";
 import { Tail } from "../../lib/tail.mjs";
-import { slotsOf, windowOf } from "../../lib/window.mjs";
+import { windowOf } from "../../lib/window.mjs";
+import { blockAt } from "../../network/geth/payloads.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
-import { accountProposals } from "./judge.mjs";
-import { blockAt, readPayloads } from "./payloads.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Plan, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Bid } from "./judge.mjs" */
+/** @import { Bid } from "../../judge/proposals.mjs" */
 
 /** The first checkpoint is final when epoch 4 begins: that is the last epoch of Fulu. */
 const GLOAS = 5;
@@ -83,14 +82,8 @@ async function claimFinal(net, when, { epoch, isAmsterdam }) {
  * @param {Bid[]} bids
  */
 async function claimProposals(net, when, window, bids) {
-  const { evidence, report } = net;
-  const ours = clusterValidators(net.plan);
-  const duties = [...slotsOf(window)].flatMap((slot) => {
-    const proposer = evidence.proposerOf(slot);
-    return proposer !== undefined && ours.includes(proposer) ? { slot, recipient: recipientsOf(net)(proposer) } : [];
-  });
-  const payloads = await readPayloads(net.layout.executionUrl, { from: window.from, slotAt: (millis) => net.slotAt(millis), recipientAt: (slot) => duties.find((duty) => duty.slot === slot)?.recipient });
-  const { landed, local, laden, paid, ofItsFork, offered, won } = accountProposals({ duties, blocks: evidence.blocks, payloads, bids });
+  const { report } = net;
+  const { due: slots, landed, local, laden, paid, ofItsFork, offered, won } = await readProposals(net, window, bids);
   /**
    * @param {string} claim
    * @param {number} share
@@ -104,7 +97,7 @@ async function claimProposals(net, when, window, bids) {
     report.check(`${when}: ${share === 1 ? "all" : inPercent(share)} of ${claim}`, count >= AT_LEAST && ratio(count, due.length) >= share, `${span(window)}: ${count} of ${due.length}${tooFew}${examples(missing)}`);
   };
   const isGloas = epochOf(window.from) >= GLOAS;
-  claimShare("Capstan's proposals are in the beacon chain, with their payload in geth's", LIMITS.blocks, duties.map(({ slot }) => slot), landed);
+  claimShare("Capstan's proposals are in the beacon chain, with their payload in geth's", LIMITS.blocks, slots, landed);
   claimShare(`these payloads are of ${isGloas ? "Amsterdam" : "Osaka"}`, 1, landed, ofItsFork);
   claimShare("these payloads pay the cluster's owner, by its balance", 1, landed, paid);
   claimShare("the local payloads carry transactions, and the blobs that their block names", LIMITS.laden, local, laden);

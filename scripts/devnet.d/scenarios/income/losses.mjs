@@ -4,11 +4,11 @@ import { outputOf } from "../../lib/command.mjs";
 import { clusterValidators, range } from "../../lib/plans.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { OBSERVER } from "../../network/observer-node.mjs";
-import { addsUp, totalOf } from "./judge.mjs";
+import { addsUp, totalOf } from "../../judge/income/exports.mjs";
 import { AT, EPOCHS } from "./plan.mjs";
 /** @import { Range } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Sums } from "./judge.mjs" */
+/** @import { Sums } from "../../judge/income/exports.mjs" */
 
 /**
  * @typedef {object} Rewards

@@ -1,5 +1,6 @@
 // The network of the scenario `income`, and what happens when.
 import { range } from "../../lib/plans.mjs";
+import { OBSERVER } from "../../network/observer-node.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 
 const FIRST = [1, 2, 3, 4];
@@ -13,7 +14,8 @@ export const NEW_OPERATORS = [2, 3, 4, 5];
 /** Of `MIXED`. */
 export const EXITING = 11;
 /** The operator that is in every cluster, before the move and after it. */
-export const JUDGED_OPERATOR = 2;
+const JUDGED_OPERATOR = 2;
+export const JUDGED_NODES = [JUDGED_OPERATOR, OBSERVER];
 
 /** The owners that send transactions name an account that does nothing else. */
 export const WITH_OWN_RECIPIENT = [MIXED, LIQUIDATED, MOVED].map(({ account }) => account);

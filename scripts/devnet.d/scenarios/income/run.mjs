@@ -1,26 +1,25 @@
 // A chain on geth with builders' and local blocks, a liquidation, a move, an exit and dead operators: the CSV has what the balances and the fee
 // recipients got, and every loss has its cause.
 import { mkdirSync, writeFileSync } from "node:fs";
+import { readEpoch } from "../../judge/income/chain.mjs";
+import { awaitRewards, chainFile, claimExports } from "../../judge/income/claims.mjs";
+import { changeOf } from "../../judge/income/exports.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { senderArgs } from "../../lib/capstan.mjs";
 import { capture } from "../../lib/command.mjs";
-import { request } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
-import { clusterOf, range } from "../../lib/plans.mjs";
-import { sleep, waitFor } from "../../lib/wait.mjs";
+import { clusterOf, clusterValidators, range } from "../../lib/plans.mjs";
+import { sleep } from "../../lib/wait.mjs";
 import { connect } from "../../network/helper/client.mjs";
 import { startObserverNode } from "../../network/observer-node.mjs";
 import { FORK_VERSION } from "../../network/setup/ceremony.mjs";
 import { startScript } from "../../network/setup/consensus.mjs";
 import { depositOf } from "../../network/setup/deposits.mjs";
 import { publicKeyHex, splitValidators } from "../../network/setup/validators.mjs";
-import { holdersOf, readEpoch } from "./chain.mjs";
-import { JUDGED_NODES, chainFile, claimExports } from "./claims.mjs";
-import { changeOf } from "./judge.mjs";
 import { claimLosses, killOperators, lostSlots } from "./losses.mjs";
-import { AT, EPOCHS, EXITING, LIQUIDATED, MOVED, NEW_OPERATORS, WITHDRAWAL_ADDRESS, WITH_OWN_RECIPIENT, recipientFor, stakeOf } from "./plan.mjs";
+import { AT, EPOCHS, EXITING, JUDGED_NODES, LIQUIDATED, MOVED, NEW_OPERATORS, WITHDRAWAL_ADDRESS, WITH_OWN_RECIPIENT, recipientFor, stakeOf } from "./plan.mjs";
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Chain } from "./judge.mjs" */
+/** @import { Chain, Holder } from "../../judge/income/exports.mjs" */
 
 /** Of each kind of block that pays. About twenty are due. */
 const AT_LEAST = 5;
@@ -98,6 +97,17 @@ async function liquidate(net) {
 }
 
 /**
+ * @param {Network} net
+ * @returns {Holder[]}
+ */
+const holdersOf = ({ plan, state }) =>
+  clusterValidators(plan).map((validator) => {
+    const { account } = clusterOf(plan, validator);
+    const owner = state.accounts[account].toLowerCase();
+    return { owner, recipient: WITH_OWN_RECIPIENT.includes(account) ? recipientFor(account) : owner };
+  });
+
+/**
  * Without these the comparison would be one of a kind network.
  * @param {Network} net
  * @param {Chain} chain
@@ -121,17 +131,6 @@ function claimHistory({ report }, chain) {
   report.check("the stake of the exited validator was withdrawn, and rewards of others", whole !== undefined && withdrawals.length > 1, `in epoch ${whole?.epoch}; ${withdrawals.length} withdrawals`);
 }
 
-/**
- * Nodes ask at the end of a slot and not before their own blocks, so one with many blocks may be an epoch late.
- * @param {Network} net
- * @param {number} node
- */
-function awaitLastEpoch({ layout, slotMillis }, node) {
-  /** @type {() => Promise<{ total: { gwei: unknown } }>} */
-  const ask = () => request(`${layout.apiUrl(node)}/v1/rewards?from_epoch=${EPOCHS.last}&to_epoch=${EPOCHS.last}`);
-  return waitFor(`rewards of epoch ${EPOCHS.last}`, async () => (await ask()).total.gwei !== null, { deadlineMillis: firstSlotOf(2) * slotMillis });
-}
-
 /** @param {Network} net */
 export async function runIncome(net) {
   const { layout, report } = net;
@@ -144,14 +143,14 @@ export async function runIncome(net) {
   const chain = { judged: EPOCHS, holders, genesis: holders.map((_holder, validator) => stakeOf(validator).ether * GWEI_PER_ETHER), epochs: [] };
   for (let epoch = 0; epoch <= EPOCHS.last + 1; epoch++) {
     await net.reach(firstSlotOf(epoch + 1) + 1, 0.5);
-    chain.epochs.push(await readEpoch(net, beacon, epoch));
+    chain.epochs.push(await readEpoch(net, beacon, epoch, holders));
   }
   writeFileSync(chainFile(layout), JSON.stringify(chain));
   await Promise.all(events);
   claimHistory(net, chain);
 
   await net.reach(firstSlotOf(EPOCHS.last + 3) - 1, 0);
-  await Promise.all(JUDGED_NODES.map((node) => report.attempt(`the last epoch at node ${node}`, () => awaitLastEpoch(net, node))));
+  await Promise.all(JUDGED_NODES.map((node) => report.attempt(`the last epoch at node ${node}`, () => awaitRewards(net, node, EPOCHS.last))));
   report.section("the causes of losses");
   for (const node of JUDGED_NODES) await report.attempt(`the losses at node ${node}`, () => claimLosses(net, node));
   for (const how of /** @type {const} */ (["running", "stopped"])) {

@@ -1,15 +1,5 @@
-// Failed duties and counted requests: pure judgements.
+// Counted requests: pure judgements.
 import { countBy } from "../../lib/maps.mjs";
-/** @import { DutyRow } from "../../lib/types.mjs" */
-
-/**
- * Duties that failed or have not ended, so that they still may: how many of each slot, role and reason.
- * @param {DutyRow[]} rows
- */
-export function badDuties(rows) {
-  const bad = rows.filter(({ outcome }) => outcome === "failed" || outcome === "running");
-  return [...countBy(bad, ({ slot, role, outcome, reason }) => `${role}@${slot} ${reason ?? outcome}`)].map(([what, count]) => `${count} ${what}`);
-}
 
 /**
  * A path without its query, and without the slots, epochs and roots in it.

@@ -3,6 +3,7 @@ import path from "node:path";
 import { accountRecipients } from "../../judge/chain.mjs";
 import { claimBlocks, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
+import { claimNoAlert, claimNoFailedDuty, claimReturn } from "../../judge/real-nodes.mjs";
 import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { outputOf } from "../../lib/command.mjs";
@@ -11,19 +12,19 @@ import { needsIsolation } from "../../lib/isolation.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
-import { examples, span } from "../../lib/report.mjs";
+import { examples } from "../../lib/report.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { needsGeth } from "../../network/geth/client.mjs";
 import { startObserverNode } from "../../network/observer-node.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
 import { prysmProgram, startNode, startNodes } from "../../network/prysm.mjs";
+import { restartBeacon } from "../../network/real-nodes.mjs";
 import { awaitOperators, startChain } from "../../network/setup/chain.mjs";
 import { startProxies } from "../../network/setup/consensus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { badDuties, countRequests } from "./judge.mjs";
+import { countRequests } from "./judge.mjs";
 import { FIRST_FINALITY, epochsOf } from "./plan.mjs";
-/** @import { Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
 const RESTARTED_OPERATOR = 2;
@@ -59,40 +60,6 @@ export async function startPrysm(net, { secondsPerSlot, step }) {
 }
 
 /**
- * What a beacon node says of itself.
- * @param {string} url
- */
-async function standingOf(url) {
-  /** @type {[{ data: { is_syncing: boolean, is_optimistic: boolean } }, { data: { root: string } }]} */
-  const [{ data: sync }, { data: head }] = await Promise.all([request(`${url}/eth/v1/node/syncing`), request(`${url}/eth/v1/beacon/blocks/head/root`)]);
-  return { isSynced: !sync.is_syncing && !sync.is_optimistic, head: head.root };
-}
-
-/**
- * Whether all beacon nodes are synced, and on one head.
- * @param {Network} net
- */
-async function areInStep({ layout }) {
-  const standings = await Promise.all(layout.beacons.map(({ url }) => standingOf(url)));
-  return standings.every(({ isSynced, head }) => isSynced && head === standings[0].head);
-}
-
-/**
- * Restarts the beacon node that the operators list first.
- * @param {Network} net
- * @param {number} first slot of the epoch
- */
-async function restartBeacon(net, first) {
-  const [node] = net.layout.beacons;
-  await net.reach(first + AT.beaconStop, 0.5);
-  await net.processes.stop(node.name);
-  await net.reach(first + AT.beaconStart, 0.5);
-  await startNode(net, node);
-  await waitFor("sync of the restarted Prysm", () => areInStep(net), { deadlineMillis: (AT.operatorStop - AT.beaconStart) * net.slotMillis, everyMillis: 1_000 });
-  net.report.note(`${node.name} was stopped in slot ${first + AT.beaconStop}, started in slot ${first + AT.beaconStart} and in step in slot ${net.slot}`);
-}
-
-/**
  * As the service does it, with a drain; the validators propose in every second slot, so that looks ahead by one. The operator stays down until
  * Prometheus has noticed. Returns the slot in which it is back.
  * @param {Network} net
@@ -110,16 +77,8 @@ async function restartOperator(net, first, prometheus) {
   return net.slot;
 }
 
-/**
- * @param {Network} net
- * @param {Window} window
- */
-async function claimLedgers(net, window) {
-  for (const [operator, rows] of await net.readLedgers(window)) {
-    const bad = badDuties(rows);
-    const submitted = rows.filter(({ outcome }) => outcome === "submitted").length;
-    net.report.check(`operator ${operator}: no failed duty`, submitted > 0 && bad.length === 0, `${span(window)}: ${submitted} submitted${examples(bad, (text) => `[${text}]`)}`);
-  }
+/** @param {Network} net */
+function claimNoRelay(net) {
   const registrations = [...net.evidence.traffic.values()].flatMap(({ exchanges }) => exchanges.filter((exchange) => exchange.path.endsWith("/register_validator")));
   const refused = registrations.filter(({ status }) => status !== null && status >= 400).length;
   net.report.check("registrations were among the duties, and met no relay", refused > 0 && registrations.every(({ status }) => status !== 200), `${refused} of ${registrations.length} requests refused`);
@@ -149,37 +108,6 @@ async function claimChain(net, last) {
 
 /**
  * @param {Network} net
- * @param {number} since the slot in which both were back
- */
-async function claimReturn(net, since) {
-  const { report, evidence, layout, plan } = net;
-  const [{ name }] = layout.beacons;
-  const counts = plan.operators.map((operator) => {
-    const { exchanges } = valueAt(evidence.traffic, operator);
-    return exchanges.filter((each) => each.node === name && each.path.endsWith("/pool/attestations") && each.status === 200 && each.micros > net.slotStartMicros(since)).length;
-  });
-  report.check("after both restarts, the restarted beacon node takes attestations of every operator", counts.every((count) => count > 0), `from slot ${since} on: ${counts.join(", ")} requests`);
-  const isInStep = await areInStep(net);
-  report.check("both beacon nodes end on one verified head", isInStep, `${isInStep ? "so" : "not so"} in slot ${net.slot}`);
-}
-
-/**
- * Some rules wait longer than the run lasts, so one that is waiting at its end counts too.
- * @param {Network} net
- * @param {Prometheus} prometheus
- */
-async function claimNoAlert({ report, plan }, prometheus) {
-  /** @param {string} query */
-  const named = async (query) => (await prometheus.query(query)).map(({ alertname, instance }) => `${alertname}@${instance}`);
-  const [fired, waiting, waited] = await Promise.all(['max_over_time(ALERTS{alertstate="firing"}[1d])', "ALERTS", "max_over_time(ALERTS[1d])"].map(named));
-  const scraped = (await prometheus.query("up == 1")).length;
-  report.check("no shipped alert has fired", scraped === plan.operators.length && fired.length === 0, `${fired.length} of ${prometheus.alerts.length} rules on ${scraped} operators${examples(fired)}`);
-  report.check("none is waiting to fire", waiting.length === 0, `${waiting.length}${examples(waiting)}`);
-  report.note(`conditions that held for a while: ${waited.join(" ") || "none"}`);
-}
-
-/**
- * @param {Network} net
  * @param {number} epoch
  */
 function noteRequests(net, epoch) {
@@ -203,12 +131,14 @@ export async function runPrysm(net) {
   const prometheus = new Prometheus(net, { ruleFiles: [path.join(repository, "deploy", "alerts.yml")], jobs: { capstan }, keepsRules: true });
   await prometheus.ready();
 
-  await report.attempt("the restart of a beacon node", () => restartBeacon(net, firstSlotOf(restarts)));
-  const back = await restartOperator(net, firstSlotOf(restarts), prometheus);
+  const first = firstSlotOf(restarts);
+  await report.attempt("the restart of a beacon node", () => restartBeacon(net, { stop: first + AT.beaconStop, start: first + AT.beaconStart, latest: first + AT.operatorStop }, startNode));
+  const back = await restartOperator(net, first, prometheus);
   const all = windowOf(0, last);
   await net.reach(Math.max(all.to, back + SETTLING_SLOTS) + SETTLING_SLOTS);
 
-  await claimLedgers(net, all);
+  await claimNoFailedDuty(net, all);
+  claimNoRelay(net);
   await claimChain(net, last);
   await claimReturn(net, back);
   await claimNoAlert(net, prometheus);

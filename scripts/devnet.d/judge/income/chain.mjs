@@ -2,27 +2,23 @@
 import { createCachedBeaconState, createPubkeyCache, processSlots } from "@lodestar/state-transition";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { rpc } from "../../lib/http.mjs";
-import { clusterOf, clusterValidators } from "../../lib/plans.mjs";
 import { slotsOf, windowOf } from "../../lib/window.mjs";
 import { quantity } from "../../network/geth/transactions.mjs";
-import { WITH_OWN_RECIPIENT, recipientFor } from "./plan.mjs";
 /** @import { Connection } from "../../network/helper/client.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { ChainEpoch, Holder } from "./judge.mjs" */
+/** @import { ChainEpoch, Holder } from "./exports.mjs" */
 
 /** @typedef {{ number: string, miner: string, withdrawals: { validatorIndex: string, amount: string }[] }} RpcBlock */
 
 /**
- * By index: the clusters have the first validators.
- * @param {Network} net
- * @returns {Holder[]}
+ * @param {Connection} beacon
+ * @param {number} slot
  */
-export const holdersOf = ({ plan, state }) =>
-  clusterValidators(plan).map((validator) => {
-    const { account } = clusterOf(plan, validator);
-    const owner = state.accounts[account].toLowerCase();
-    return { owner, recipient: WITH_OWN_RECIPIENT.includes(account) ? recipientFor(account) : owner };
-  });
+export async function stateAt({ api, config }, slot) {
+  const answer = await api.debug.getStateV2({ stateId: slot });
+  answer.assertOk();
+  return config.getForkTypes(slot).BeaconState.deserializeToViewDU(answer.ssz());
+}
 
 /**
  * The balances at the end of an epoch, and after the transition that follows. The API has no state between that and the next block, so the
@@ -30,12 +26,9 @@ export const holdersOf = ({ plan, state }) =>
  * @param {Connection} beacon
  * @param {number} epoch
  */
-async function balancesAround({ api, config }, epoch) {
+async function balancesAround(beacon, epoch) {
   const slot = windowOf(epoch).to;
-  const answer = await api.debug.getStateV2({ stateId: slot });
-  answer.assertOk();
-  const state = config.getForkTypes(slot).BeaconState.deserializeToViewDU(answer.ssz());
-  const cached = createCachedBeaconState(state, { config, pubkeyCache: createPubkeyCache() });
+  const cached = createCachedBeaconState(await stateAt(beacon, slot), { config: beacon.config, pubkeyCache: createPubkeyCache() });
   return { closing: cached.balances.getAll(), opening: processSlots(cached, slot + 1).balances.getAll() };
 }
 
@@ -43,11 +36,11 @@ async function balancesAround({ api, config }, epoch) {
  * @param {Network} net
  * @param {Connection} beacon
  * @param {number} epoch which has just ended
+ * @param {Holder[]} holders by index: the clusters have the first validators
  * @returns {Promise<ChainEpoch>}
  */
-export async function readEpoch(net, beacon, epoch) {
+export async function readEpoch(net, beacon, epoch, holders) {
   const url = net.layout.executionUrl;
-  const holders = holdersOf(net);
   /** @type {(account: string, block: number) => Promise<bigint>} */
   const balance = async (account, block) => BigInt(await rpc(url, "eth_getBalance", [account, quantity(block)]));
   /** @type {(account: string, blocks: number[]) => Promise<string>} */
@@ -66,8 +59,9 @@ export async function readEpoch(net, beacon, epoch) {
       if (recipient) found.blocks.push({ slot, validator, kind: "missed", wei: "0" });
       continue;
     }
+    const { execution_payload: payload, signed_execution_payload_bid: bid } = signed.message.body;
     /** @type {RpcBlock} */
-    const { number, miner, withdrawals } = await rpc(url, "eth_getBlockByHash", [signed.message.body.execution_payload?.block_hash, false]);
+    const { number, miner, withdrawals } = await rpc(url, "eth_getBlockByHash", [(payload ?? bid?.message)?.block_hash, false]);
     numbers.push(Number(number));
     found.withdrawals.push(...withdrawals.map(({ validatorIndex, amount }) => ({ validator: Number(validatorIndex), gwei: Number(amount) })));
     if (recipient) found.blocks.push({ slot, validator, kind: miner === recipient ? "local" : "builder", wei: await gain(recipient, [Number(number)]) });

@@ -1,6 +1,6 @@
 // geth's own account of the blocks that the beacon chain gave it.
 import { rpc } from "../../lib/http.mjs";
-import { quantity } from "../../network/geth/transactions.mjs";
+import { quantity } from "./transactions.mjs";
 
 /**
  * A block of geth's canonical chain, with the balance that its payload brought to the proposer's fee recipient.

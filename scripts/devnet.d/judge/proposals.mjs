@@ -1,8 +1,13 @@
-// The beacon chain's blocks against geth's and the relay's bids: pure judgements.
-import { bytesOf } from "../../lib/hex.mjs";
-import { versionedHash } from "../../network/geth/transactions.mjs";
-/** @import { Block, Blocks } from "../../lib/types.mjs" */
-/** @import { Payload } from "./payloads.mjs" */
+// The beacon chain's blocks against geth's and the relay's bids.
+import { bytesOf } from "../lib/hex.mjs";
+import { clusterValidators } from "../lib/plans.mjs";
+import { slotsOf } from "../lib/window.mjs";
+import { readPayloads } from "../network/geth/payloads.mjs";
+import { versionedHash } from "../network/geth/transactions.mjs";
+import { recipientsOf } from "./claims.mjs";
+/** @import { Block, Blocks, Window } from "../lib/types.mjs" */
+/** @import { Payload } from "../network/geth/payloads.mjs" */
+/** @import { Network } from "../network/network.mjs" */
 
 /** @typedef {{ type: "bid", slot: number, hash: string, wei: string }} Bid */
 
@@ -10,7 +15,7 @@ import { versionedHash } from "../../network/geth/transactions.mjs";
  * The payload and the blobs that a block commits to.
  * @param {Block} block
  */
-function promiseOf({ message: { body } }) {
+export function promiseOf({ message: { body } }) {
   const bid = body.signed_execution_payload_bid?.message;
   const commitments = (bid ?? body).blob_kzg_commitments ?? [];
   return { hash: (bid ?? body.execution_payload)?.block_hash, blobs: commitments.map((commitment) => versionedHash(bytesOf(commitment))) };
@@ -54,4 +59,21 @@ export function accountProposals({ duties, blocks, payloads, bids }) {
     offered: duties.map(({ slot }) => slot).filter((slot) => bids.some((bid) => bid.slot === slot)),
     won: slots(({ isOfRelay }) => isOfRelay),
   };
+}
+
+/**
+ * The same for Capstan's proposals in a window of a running network; `due` has all their slots.
+ * @param {Network} net
+ * @param {Window} window
+ * @param {Bid[]} bids
+ */
+export async function readProposals(net, window, bids) {
+  const { evidence } = net;
+  const ours = clusterValidators(net.plan);
+  const duties = [...slotsOf(window)].flatMap((slot) => {
+    const proposer = evidence.proposerOf(slot);
+    return proposer !== undefined && ours.includes(proposer) ? { slot, recipient: recipientsOf(net)(proposer) } : [];
+  });
+  const payloads = await readPayloads(net.layout.executionUrl, { from: window.from, slotAt: (millis) => net.slotAt(millis), recipientAt: (slot) => duties.find((duty) => duty.slot === slot)?.recipient });
+  return { due: duties.map(({ slot }) => slot), ...accountProposals({ duties, blocks: evidence.blocks, payloads, bids }) };
 }
