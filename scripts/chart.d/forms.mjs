@@ -220,7 +220,7 @@ async function claimOptions(world, group) {
       api: { token_file: "/run/secrets/capstan/token" },
       dkg: { enabled: true },
       p2p: { external_address: "203.0.113.1$(POD_INDEX)" },
-      proposals: { graffiti: 'a "b" & ü', gas_limit: 60_000_000, builder_boost_factor: "18446744073709551615", builders: [{ url: "https://builder.example", min_bid_gwei: 1 }] },
+      proposals: { graffiti: 'a "b" & ü', gas_limit: 60_000_000, builder_boost_factor: "18446744073709551615", builders: [{ url: "https://builder.example", max_execution_payment_gwei: 0, min_bid_gwei: 1 }] },
     },
     image: { digest: `sha256:${"0".repeat(64)}`, pullSecrets: ["registry"] },
     tolerations: [{ key: "ssv", operator: "Exists" }],

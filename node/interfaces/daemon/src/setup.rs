@@ -10,10 +10,11 @@ use common::networks::{by_name_or_file, from_file};
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use network::NetworkKey;
 use tokio_util::sync::CancellationToken;
-use types::{NetworkRules, Root, SsvFork};
+use types::rules::whole_millis;
+use types::{BeaconFork, NetworkRules, Root, SsvFork};
 use url::Url;
 
-use crate::config::{MAX_GRAFFITI, NodeConfig, SafetySection};
+use crate::config::{MAX_GRAFFITI, NodeConfig, ProposalsSection, SafetySection};
 use crate::errors::usage;
 use crate::keys::network_key;
 use crate::keys::operator_key;
@@ -21,9 +22,6 @@ use crate::trial::Trial;
 
 /// File in the data directory with peers for the next start.
 const PEERS_FILE: &str = "peers.txt";
-/// The part of a slot by which a block can be delayed and still be in time after a second round: 700 ms of 12
-/// s.
-const SAFE_DELAY: (u64, u64) = (7, 120);
 
 /// Everything `crate::wire` needs.
 pub struct Setup {
@@ -102,7 +100,7 @@ impl Setup {
             delay_millis: section.delay_ms,
             gloas_delay_millis: section.gloas_delay_ms,
             min_bid: section.min_bid_gwei,
-            builders: section.builders.iter().map(|entry| entry.0.clone()).collect(),
+            builders: section.builders.iter().map(|entry| entry.builder.clone()).collect(),
             owners: section.by_owner().into(),
         }
     }
@@ -164,11 +162,27 @@ pub fn rules(config: &NodeConfig) -> anyhow::Result<NetworkRules> {
 /// As [`check_registry_max_age`].
 pub(crate) fn warnings(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<String>> {
     let age = check_registry_max_age(config.safety.registry_max_age_s, rules)?;
-    let is_late = config.proposals.delay_ms > rules.slot_millis().saturating_mul(SAFE_DELAY.0) / SAFE_DELAY.1;
-    let delay = is_late.then_some(
-        "proposals.delay_ms leaves no time for a second consensus round: lower it, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)",
-    );
-    Ok(age.into_iter().chain(delay.map(str::to_owned)).collect())
+    Ok(age.into_iter().chain(delay_warnings(&config.proposals, rules)).collect())
+}
+
+/// Warns of each delay that does not fit into its own side of Gloas.
+#[must_use]
+pub fn delay_warnings(proposals: &ProposalsSection, rules: &NetworkRules) -> Vec<String> {
+    let before = delay_warning("proposals.delay_ms", proposals.delay_ms, BeaconFork::Fulu, rules);
+    let after = delay_warning("proposals.gloas_delay_ms", proposals.gloas_delay_ms, BeaconFork::Gloas, rules);
+    before.into_iter().chain(after).collect()
+}
+
+fn delay_warning(key: &str, delay: u64, fork: BeaconFork, rules: &NetworkRules) -> Option<String> {
+    let safe = whole_millis(rules.times().safe_block_delay(fork));
+    let longest = whole_millis(rules.times().max_block_delay(fork));
+    let cut =
+        if delay > longest { format!(", and is cut to {longest} on this network") } else { String::new() };
+    (delay > safe).then(|| {
+        format!(
+            "{key} leaves no time for a second consensus round{cut}: lower it to {safe}, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)"
+        )
+    })
 }
 
 /// Checks `safety.registry_max_age_s` against the network. Returns a warning if the value is dangerous.

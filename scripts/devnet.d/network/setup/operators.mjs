@@ -119,6 +119,7 @@ format = "text"
 [proposals]
 builder = ${layout.plan.asksBuilder === true}
 delay_ms = ${blockDelayMillis(layout.plan)}
+gloas_delay_ms = ${blockDelayMillis(layout.plan)}
 ${gasLimit === undefined ? "" : `gas_limit = ${gasLimit}\n`}graffiti = "${sideOf(layout.plan, operator)?.name ?? "capstan"}"
 ${layout.plan.doppelganger?.includes(operator) ? "\n[safety]\ndoppelganger = true\n" : ""}${takesPart ? ceremonySection(dkg) : ""}`,
     );

@@ -9,7 +9,9 @@ use anyhow::Context;
 use clap::Args;
 use clap::builder::{ArgPredicate, PathBufValueParser, TypedValueParser};
 use common::text;
-use daemon::config::{Flag, Key, Layers, Loaded, MAX_FILE, NodeConfig, load, load_partial, path_argument};
+use daemon::config::{
+    Flag, Key, Layers, Loaded, MAX_FILE, NodeConfig, load, load_for_data, load_partial, path_argument,
+};
 use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::describe::{Description, Setting};
@@ -89,6 +91,13 @@ pub(super) fn data_dir_parser() -> impl TypedValueParser<Value = PathBuf> {
 /// Loads the configuration as `capstan run` would, from `file` and the environment. If that fails, retries
 /// with the `--observe` flags of a running observer.
 pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
+    load_config_by(load, file)
+}
+
+fn load_config_by(
+    load: fn(&Layers) -> anyhow::Result<Loaded>,
+    file: Option<&Path>,
+) -> anyhow::Result<Loaded> {
     let with = |flags| load(&Layers::of_process(file.map(Path::to_owned), flags)).inspect(trust_ca_file);
     with(Vec::new()).or_else(|error| match file {
         Some(file) => observer_flags(file).map_or(Err(error), with),
@@ -140,7 +149,7 @@ pub struct NodeArgs {
 impl NodeArgs {
     /// Loads data directory and settings.
     pub(crate) fn load(&self) -> anyhow::Result<(PathBuf, Loaded)> {
-        let loaded = load_config(self.config.as_deref())?;
+        let loaded = load_config_by(load_for_data, self.config.as_deref())?;
         Ok((self.data_dir.as_ref().unwrap_or(&loaded.config.data_dir).clone(), loaded))
     }
 
@@ -149,7 +158,7 @@ impl NodeArgs {
     pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<Loaded>)> {
         let (dir, loaded) = match (&self.config, &self.data_dir) {
             (None, Some(dir)) => return Ok((dir.clone(), None)),
-            (None, None) => load(&Layers::of_process(None, Vec::new()))
+            (None, None) => load_for_data(&Layers::of_process(None, Vec::new()))
                 .inspect(trust_ca_file)
                 .map(|loaded| (loaded.config.data_dir.clone(), loaded))
                 .with_context(|| no_node("--config or --data-dir"))?,

@@ -318,7 +318,14 @@ fn a_backup_holds_no_secret_and_its_restore_says_what_to_put_back() {
         assert!(said.contains(line), "{line}: {said}");
     }
     assert_eq!(new.json(&restore)["put_back"].as_array().unwrap().len(), 7);
-    let checked = new.run(&["run", "--config", "capstan.toml", "--check"]);
+    let check = ["run", "--config", "capstan.toml", "--check"];
+    assert!(
+        new.run(&check).stderr.contains("max_execution_payment_gwei"),
+        "the restore has kept the entries"
+    );
+    let restored = fs::read_to_string(new.path("capstan.toml")).unwrap();
+    new.write("capstan.toml", restored.split("[proposals]").next().unwrap(), 0o600);
+    let checked = new.run(&check);
     assert!((checked.stdout + &checked.stderr).contains("execution.urls[0] has PUT-BACK"));
     assert_eq!(old.json(&restore)["put_back"], json!([]), "existing files are kept");
     let refused = place(nowhere()).run(&restore);

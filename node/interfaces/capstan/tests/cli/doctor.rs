@@ -125,7 +125,13 @@ fn a_relay_that_gloas_would_take_away_is_a_warning_in_the_week_before() {
         let cases = [
             scope.spawn(|| is_warned(6, Answer::ok(""), "")),
             scope.spawn(|| is_warned(8, Answer::ok(""), "")),
-            scope.spawn(|| is_warned(6, Answer::ok(""), "'https://relay.example'")),
+            scope.spawn(|| {
+                is_warned(
+                    6,
+                    Answer::ok(""),
+                    "{ url = 'https://relay.example', max_execution_payment_gwei = 0 }",
+                )
+            }),
             scope.spawn(|| is_warned(6, no_relay, "")),
         ];
         assert_eq!(cases.map(|case| case.join().unwrap()), [true, false, false, false]);

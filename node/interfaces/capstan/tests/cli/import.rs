@@ -42,6 +42,8 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
     let import = ["import", "ssv", "config.yaml", "--out", "new/capstan.toml"];
     for (right, wrong, said) in [
         ("0.3s", "9s", "proposals.delay_ms"),
+        ("SSVAPIPort: 0", "ProposerDelayEPBS: 2s", "proposals.gloas_delay_ms"),
+        ("SSVAPIPort: 0", "Builders: {Entries: [{URL: 'https://a.example'}]}", "MaxExecutionPayment: "),
         ("FATAL", "info.", "log.level (config.yaml)"),
         ("Network: Hoodi", "CustomNetwork: {Name: x}", "--network"),
         ("./operator.pass", "lost", "--password-file"),
@@ -73,7 +75,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
     );
     assert_eq!(config.p2p.external_address.unwrap().name(), Some("home.example"));
     assert!(config.p2p.trusted_peers[0].to_string().starts_with("/dns4/a.example/tcp/13001/p2p/16Uiu2"));
-    assert_eq!(config.proposals.gloas_delay_ms, Some(0), "the Go node's delay ends at Gloas");
+    assert_eq!(config.proposals.gloas_delay_ms, 0, "the Go node's delay ends at Gloas");
     assert_eq!([mode(&config.p2p.key_file), mode(&config.operator.password_file.unwrap())], [0o600; 2]);
 
     let variables = "BEACON_NODE_ADDR=http://127.0.0.1:1 # own\nexport ETH_1_ADDR=ws://127.0.0.1:3\nGRAFFITI=\"a #1\"\n\

@@ -1,6 +1,7 @@
-//! `proposals.builders`: each entry is a URL, or a table with a URL and its settings.
+//! `proposals.builders`: each entry is a table with a URL and its settings. A URL alone is read too, so that
+//! `builder_refusals` can say what to write for it.
 
-use common::urls;
+use common::{SafeUrl, urls};
 use config::{Map, Value, ValueKind};
 use operator::{AuthData, DirectBuilder};
 use serde::Deserialize;
@@ -13,10 +14,16 @@ use super::spelling;
 const MAX_URL: usize = 2_048;
 const MAX_KEYS: usize = 64;
 
-/// One entry, checked.
+/// One entry, with values of the right form.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "Value")]
-pub struct BuilderSection(pub DirectBuilder);
+pub struct BuilderSection {
+    /// The builder and its terms.
+    pub builder: DirectBuilder,
+    pub(super) url: SafeUrl,
+    pub(super) has_auth_data: bool,
+    pub(super) has_max_execution_payment: bool,
+}
 
 /// Errors quote no value: the URL and `auth_data` may be secrets.
 impl TryFrom<Value> for BuilderSection {
@@ -39,6 +46,9 @@ impl TryFrom<Value> for BuilderSection {
                 .map_err(|_| "only public_keys takes a list")
         };
         let url = text("url")?.ok_or("url is required")?.trim().to_owned();
+        if url.starts_with('{') {
+            return Err("a table in a variable must be TOML: put its url and auth_data in quotes");
+        }
         if urls::split(&url)?.len() > 1 {
             return Err(
                 "url has several addresses: give each builder an entry, or percent-encode , ; and spaces",
@@ -49,24 +59,33 @@ impl TryFrom<Value> for BuilderSection {
             .filter(|parsed| ["http", "https"].contains(&parsed.scheme()) && url.len() <= MAX_URL);
         let parsed =
             parsed.ok_or("url must start with http:// or https:// and be at most 2048 bytes long")?;
-        let auth_data = auth_data(text("auth_data")?, &url)?;
+        let parsed = SafeUrl::from(parsed);
+        let given_auth_data = text("auth_data")?;
+        let has_auth_data = given_auth_data.is_some();
+        let auth_data = auth_data(given_auth_data, &url)?;
         let mut number = |name| {
             let number = |text: String| {
                 spelling::number(name, &text).ok_or("amounts and factors must be whole numbers")
             };
             text(name)?.map(number).transpose()
         };
+        let max_execution_payment = number("max_execution_payment_gwei")?;
         let builder = DirectBuilder {
-            max_execution_payment: number("max_execution_payment_gwei")?.unwrap_or(0),
+            max_execution_payment: max_execution_payment.unwrap_or(0),
             min_bid: number("min_bid_gwei")?,
             boost_factor: number("builder_boost_factor")?,
             public_keys: fields.remove("public_keys").map(public_keys).transpose()?.unwrap_or_default(),
-            name: common::SafeUrl::from(parsed).to_string(),
+            name: parsed.to_string(),
             url,
             auth_data,
         };
         if fields.is_empty() {
-            Ok(Self(builder))
+            Ok(Self {
+                builder,
+                url: parsed,
+                has_auth_data,
+                has_max_execution_payment: max_execution_payment.is_some(),
+            })
         } else {
             Err(
                 "unknown key: expected url, auth_data, public_keys, max_execution_payment_gwei, min_bid_gwei or builder_boost_factor",
@@ -81,11 +100,7 @@ fn auth_data(given: Option<String>, text: &str) -> Result<AuthData, &'static str
     let bytes = match given {
         Some(given) => hex::decode(given.trim().trim_start_matches("0x")).ok(),
         None if text.is_ascii() => duty::sign_only::default_auth_data(text),
-        None => {
-            return Err(
-                "url is not ASCII: write it in ASCII, or set the auth_data that the builder specifies",
-            );
-        }
+        None => return Err("url is not ASCII: write its host in punycode, and percent-encode the rest"),
     };
     let data = bytes.filter(|bytes| !bytes.is_empty()).and_then(|bytes| AuthData::new(bytes).ok());
     data.ok_or("auth_data must be 1 to 4096 bytes in hex")
@@ -110,18 +125,11 @@ pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     if entries.len() > DirectBuilder::MOST {
         return Err(Fault::TooMany { given: entries.len(), limit: DirectBuilder::MOST });
     }
-    let mut builders: Vec<DirectBuilder> = Vec::new();
+    let mut names = Vec::new();
     for (position, entry) in entries.iter().enumerate() {
-        let BuilderSection(builder) =
+        let BuilderSection { builder, .. } =
             entry.clone().try_into().map_err(|why| Fault::Source { position, why })?;
-        if builders.iter().any(|other| (&other.url, &other.auth_data) == (&builder.url, &builder.auth_data)) {
-            return Err(Fault::Source {
-                position,
-                why: "duplicate builder: an earlier entry has the same url and auth_data",
-            });
-        }
-        builders.push(builder);
+        names.push(builder.name);
     }
-    let names: Vec<_> = builders.into_iter().map(|builder| builder.name).collect();
     Ok((names.join(", "), ValueKind::Array(entries)))
 }

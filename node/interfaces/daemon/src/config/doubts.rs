@@ -1,9 +1,11 @@
 //! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
 //! start.
 
-use super::NodeConfig;
+use operator::OwnerRules;
+
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
+use super::{NodeConfig, ProposalsSection};
 
 /// Plausible gas limits; others are likely typos.
 const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
@@ -16,7 +18,7 @@ const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with
 /// Warnings, which never quote a value.
 pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     let proposals = &config.proposals;
-    let builders = || proposals.builders.iter().map(|builder| &builder.0);
+    let builders = || proposals.builders.iter().map(|entry| &entry.builder);
     let mut lines = Vec::new();
     let mut doubt = |key: &str, why: Option<&str>| lines.extend(why.map(|why| format!("{key} {why}")));
     let builder_urls: Vec<String> = builders().map(|builder| builder.url.clone()).collect();
@@ -48,7 +50,13 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     };
     doubt("proposals.min_bid_gwei", in_wei(proposals.min_bid_gwei));
     doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
+    doubt("proposals.builder_boost_factor", any_bid_warning(proposals, &OwnerRules::default()));
     for (position, entry) in proposals.owners.iter().enumerate() {
+        let has_own_terms = entry.rules.builder_boost_factor.or(entry.rules.min_bid).is_some();
+        doubt(
+            &format!("proposals.owners[{position}].builder_boost_factor"),
+            any_bid_warning(proposals, &entry.rules).filter(|_| has_own_terms),
+        );
         doubt(&format!("proposals.owners[{position}].gas_limit"), entry.rules.gas_limit.and_then(odd_limit));
         doubt(
             &format!("proposals.owners[{position}].gloas_gas_limit"),
@@ -69,10 +77,26 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     lines
 }
 
+/// Before Gloas the highest factor prefers the relays that the operator has chosen. From then on anybody can
+/// bid, and only a minimum keeps a bid of 1 gwei from winning.
+fn any_bid_warning(proposals: &ProposalsSection, rules: &OwnerRules) -> Option<&'static str> {
+    let takes_any = rules.builder.unwrap_or(proposals.builder)
+        && rules.builder_boost_factor.unwrap_or(proposals.builder_boost_factor) == u64::MAX
+        && rules.min_bid.unwrap_or(proposals.min_bid_gwei) == 0;
+    takes_any.then_some(
+        "lets any gossiped bid beat a local block from Gloas on, however little it pays: set min_bid_gwei, or lower the factor to 100 (MEV.md#settings-that-change-at-the-fork)",
+    )
+}
+
 fn url_warning(url: &str) -> Option<&'static str> {
     if url.contains(PUT_BACK) {
         return Some("has PUT-BACK where a backup left out a secret: put the whole address back");
     }
+    url_mistake(url)
+}
+
+/// What keeps a valid URL from reaching the server that was meant.
+pub(super) fn url_mistake(url: &str) -> Option<&'static str> {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let (login, place) = rest.rsplit_once('@').unwrap_or(("", rest));
     // A password may hold a `$`, but hardly begins with one.

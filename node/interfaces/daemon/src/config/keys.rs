@@ -29,7 +29,7 @@ pub enum Kind {
     Hosts,
     /// A list of owners, operators, clusters or committees; in variables separated by commas.
     Observed(Observed),
-    /// A list of builders, each an address or a table; in variables addresses separated by commas.
+    /// A list of builders, each a table; in variables as TOML on one line.
     Builders,
     /// A list of tables, each with an owner and its builder settings; in variables as TOML on one line.
     OwnerRules,
@@ -156,7 +156,7 @@ pub const KEYS: &[Key] = &[
     Key::new("proposals.builder", YES_NO).or("true"),
     Key::new("proposals.builder_boost_factor", Kind::Number(0, u64::MAX)).or("100"),
     Key::new("proposals.delay_ms", Kind::Number(0, MAX_DELAY_MS)).or("0"),
-    Key::new("proposals.gloas_delay_ms", Kind::Number(0, MAX_DELAY_MS / 2)),
+    Key::new("proposals.gloas_delay_ms", Kind::Number(0, MAX_DELAY_MS / 2)).or("0"),
     Key::new("proposals.min_bid_gwei", Kind::Number(0, u64::MAX)).or("0"),
     Key::new("proposals.builders", Kind::Builders).or(""),
     Key::new("proposals.owners", Kind::OwnerRules).or(""),

@@ -112,7 +112,16 @@ pub struct Loaded {
 /// # Errors
 /// Exit code 2, with every problem and where it is.
 pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
-    merge(layers, false)
+    merge(layers, Purpose::Run)
+}
+
+/// Loads the settings for work on a node's data, such as a restore. That does not depend on whether a node
+/// would start with the builders' entries, which a backup may hold in any form.
+///
+/// # Errors
+/// As [`load`].
+pub fn load_for_data(layers: &Layers) -> anyhow::Result<Loaded> {
+    merge(layers, Purpose::Data)
 }
 
 /// Loads enough to find a node and its API. Clients, network and role may be missing: the node may have them
@@ -121,10 +130,19 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
 /// # Errors
 /// Exit code 2, for values that are wrong by themselves.
 pub fn load_partial(layers: &Layers) -> anyhow::Result<Loaded> {
-    merge(layers, true)
+    merge(layers, Purpose::Locate)
 }
 
-fn merge(layers: &Layers, is_partial: bool) -> anyhow::Result<Loaded> {
+/// What settings are loaded for, which decides how much is checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Locate,
+    Data,
+    Run,
+}
+
+fn merge(layers: &Layers, purpose: Purpose) -> anyhow::Result<Loaded> {
+    let is_partial = purpose == Purpose::Locate;
     let mut builder = config::Config::builder().add_source(ValueLayer::defaults());
     if let Some(file) = &layers.file {
         builder = builder.add_source(ValueLayer::file(file)?);
@@ -141,8 +159,12 @@ fn merge(layers: &Layers, is_partial: bool) -> anyhow::Result<Loaded> {
         .build()
         .map_err(|error| read_error(&error))?;
     let mut config: NodeConfig = merged.try_deserialize().map_err(|error| read_error(&error))?;
-    if !is_partial {
-        relations::check(&config, &rows).map_err(refused)?;
+    let mut problems = if is_partial { Vec::new() } else { relations::conflicts(&config, &rows) };
+    if purpose == Purpose::Run {
+        problems.extend(relations::refused_builders(&config, &rows));
+    }
+    if !problems.is_empty() {
+        return Err(refused(problems));
     }
     let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source == "default";
     if let Some(row) = rows.iter_mut().find(is_default_key)
@@ -265,9 +287,8 @@ fn may_hold_hash(key: &Key) -> bool {
 }
 
 fn from_text(key: &Key, text: &str, origin: &str) -> Value {
-    if key.kind == Kind::OwnerRules
-        && let Ok(mut table) = FileFormat::Toml.parse(Some(&origin.to_owned()), &format!("all = {text}"))
-        && let Some(value) = table.remove("all")
+    if matches!(key.kind, Kind::Builders | Kind::OwnerRules)
+        && let Some(value) = toml_list(text, origin)
     {
         return value;
     }
@@ -285,6 +306,12 @@ fn from_text(key: &Key, text: &str, origin: &str) -> Value {
         return list(origin, inner.split(',').map(unquoted).filter(|item| !item.is_empty()));
     }
     Value::new(Some(&origin.to_owned()), ValueKind::String(text.to_owned()))
+}
+
+/// Parses a list as TOML on one line. A list of tables may lack its brackets.
+fn toml_list(text: &str, origin: &str) -> Option<Value> {
+    let line = if text.starts_with('{') { format!("all = [{text}]") } else { format!("all = {text}") };
+    FileFormat::Toml.parse(Some(&origin.to_owned()), &line).ok()?.remove("all")
 }
 
 fn list<'a>(origin: &str, items: impl Iterator<Item = &'a str>) -> Value {

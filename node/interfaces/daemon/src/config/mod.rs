@@ -7,6 +7,7 @@
 //! flags at the working directory. Values are validated once, here, alone and against each other; all
 //! problems are reported together.
 
+mod builder_refusals;
 mod builders;
 mod checkpoint;
 mod doubts;
@@ -40,7 +41,7 @@ pub use self::standby::StandbySection;
 pub use doubts::PUT_BACK;
 pub use effective::Row;
 pub use keys::{KEYS, Key, Kind};
-pub use layers::{Flag, Layers, Loaded, MAX_FILE, load, load_partial};
+pub use layers::{Flag, Layers, Loaded, MAX_FILE, load, load_for_data, load_partial};
 pub use observer::{Observed, ObserverSection};
 pub use paths::path_argument;
 pub use relations::MAX_GRAFFITI;
@@ -187,13 +188,13 @@ pub struct ProposalsSection {
     pub builder: bool,
     /// 0 prefers local blocks, 100 the higher value, 2^64-1 builders.
     pub builder_boost_factor: u64,
-    /// Time into the slot at which the block is requested.
+    /// Time into the slot at which the block is requested, before Gloas.
     pub delay_ms: u64,
-    /// The same from Gloas on; if unset, `delay_ms` up to 1,000.
-    pub gloas_delay_ms: Option<u64>,
+    /// The same from Gloas on, when any delay risks the block.
+    pub gloas_delay_ms: u64,
     /// Minimum bid, from Gloas on.
     pub min_bid_gwei: u64,
-    /// Builders to ask directly, from Gloas on.
+    /// Builders to ask directly from Gloas on, each with how far its payment is trusted.
     pub builders: Vec<BuilderSection>,
     /// Builder settings that differ for single owners.
     pub owners: Vec<OwnerSection>,
@@ -209,7 +210,7 @@ impl ProposalsSection {
     /// The direct builders of all owners.
     pub(crate) fn all_builders(&self) -> impl Iterator<Item = &operator::DirectBuilder> {
         let of_owners = self.owners.iter().flat_map(|entry| entry.rules.builders.iter().flatten());
-        self.builders.iter().map(|entry| &entry.0).chain(of_owners)
+        self.builders.iter().map(|entry| &entry.builder).chain(of_owners)
     }
 }
 

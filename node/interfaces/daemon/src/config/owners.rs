@@ -21,6 +21,8 @@ pub struct OwnerSection {
     pub owner: Address,
     /// Builder overrides.
     pub rules: OwnerRules,
+    /// The entries from which `rules` has its builders.
+    pub(super) builders: Vec<BuilderSection>,
 }
 
 impl TryFrom<Value> for OwnerSection {
@@ -30,7 +32,9 @@ impl TryFrom<Value> for OwnerSection {
         let fields = entry
             .into_table()
             .map_err(|_| "expected a table such as { owner = \"0x...\", builder = false }")?;
-        let (mut owner, mut rules) = (None, OwnerRules::default());
+        let mut owner = None;
+        let mut rules = OwnerRules::default();
+        let mut builders: Vec<BuilderSection> = Vec::new();
         for (name, value) in fields {
             let text = || value.clone().into_string().map_err(|_| format!("{name} takes one value"));
             let number =
@@ -50,8 +54,8 @@ impl TryFrom<Value> for OwnerSection {
                 "builders" => {
                     let (_, entries) = builders::read(&value).map_err(|fault| format!("builders {fault}"))?;
                     let entries = Value::new(None, entries).into_array().unwrap_or_default();
-                    let all: Result<Vec<_>, _> = entries.into_iter().map(BuilderSection::try_from).collect();
-                    rules.builders = Some(all?.into_iter().map(|entry| entry.0).collect());
+                    builders = entries.into_iter().map(BuilderSection::try_from).collect::<Result<_, _>>()?;
+                    rules.builders = Some(builders.iter().map(|entry| entry.builder.clone()).collect());
                 }
                 _ => {
                     return Err(format!(
@@ -66,7 +70,7 @@ impl TryFrom<Value> for OwnerSection {
         if rules.gloas_gas_limit == Some(0) {
             return Err("gloas_gas_limit must be above 0".to_owned());
         }
-        Ok(Self { owner: owner.ok_or("owner is required")?, rules })
+        Ok(Self { owner: owner.ok_or("owner is required")?, rules, builders })
     }
 }
 
@@ -95,7 +99,7 @@ pub(super) fn read(value: &Value) -> Result<(String, ValueKind), Fault> {
     }
     let (mut owners, mut shown) = (BTreeSet::new(), Vec::new());
     for (position, entry) in entries.iter().enumerate() {
-        let OwnerSection { owner, rules } =
+        let OwnerSection { owner, rules, .. } =
             entry.clone().try_into().map_err(|why| Fault::Table { position, why })?;
         if !owners.insert(owner) {
             return Err(Fault::Source { position, why: "duplicate owner: put its settings into one entry" });

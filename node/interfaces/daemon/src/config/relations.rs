@@ -4,7 +4,7 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::EnvFilter;
 
 use super::problem::{Fault, Problem};
-use super::{NodeConfig, Row};
+use super::{NodeConfig, Row, builder_refusals};
 
 /// Maximum graffiti size in bytes.
 pub const MAX_GRAFFITI: usize = 32;
@@ -63,11 +63,28 @@ fn misspelled_level(filter: &str) -> Option<&str> {
     words().find(|word| word.chars().all(char::is_alphabetic) && !PARTS.contains(word))
 }
 
-/// # Errors
-/// Every conflict that was found.
-pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem>> {
-    let source =
-        |key: &str| rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.clone());
+fn source_of(rows: &[Row], key: &str) -> String {
+    rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.clone())
+}
+
+/// The builders' entries, of all owners, that a node does not start with.
+pub(super) fn refused_builders(config: &NodeConfig, rows: &[Row]) -> Vec<Problem> {
+    let value = |key, fault| Problem::Value { key, source_name: source_of(rows, key), fault };
+    let faults = |entries| {
+        builder_refusals::of(entries).into_iter().map(|(position, why)| Fault::Table { position, why })
+    };
+    let mut problems: Vec<_> =
+        faults(&config.proposals.builders).map(|fault| value("proposals.builders", fault)).collect();
+    for (position, owner) in config.proposals.owners.iter().enumerate() {
+        let whys = faults(&owner.builders).map(|fault| format!("builders {fault}"));
+        problems.extend(whys.map(|why| value("proposals.owners", Fault::Table { position, why })));
+    }
+    problems
+}
+
+/// Every conflict between settings.
+pub(super) fn conflicts(config: &NodeConfig, rows: &[Row]) -> Vec<Problem> {
+    let source = |key: &str| source_of(rows, key);
     let value = |key, fault| Problem::Value { key, source_name: source(key), fault };
     let mut problems = Vec::new();
     match (&config.network.name, &config.network.file) {
@@ -151,7 +168,7 @@ pub(super) fn check(config: &NodeConfig, rows: &[Row]) -> Result<(), Vec<Problem
         let text = config.log.level.clone();
         problems.push(value("log.level", Fault::Level { text, word: word.to_owned() }));
     }
-    if problems.is_empty() { Ok(()) } else { Err(problems) }
+    problems
 }
 
 /// The settings that list the URLs of a service, each with its key.

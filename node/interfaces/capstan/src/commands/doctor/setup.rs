@@ -11,7 +11,7 @@ use daemon::events::EventSettings;
 use daemon::inspection::Keys;
 use daemon::keys::network_key::{self, KeyLock};
 use daemon::operator_names::NamesFile;
-use daemon::setup::check_registry_max_age;
+use daemon::setup::{check_registry_max_age, delay_warnings};
 use daemon::tasks::ceremonies::certificate;
 use health::Role;
 use rustix::fs::{Access, access};
@@ -30,6 +30,7 @@ pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding
     let mut findings = vec![Grade::Ok.of("network", network, "")];
     let age = check_registry_max_age(config.safety.registry_max_age_s, rules);
     findings.extend(age.iter().flatten().map(|why| warning("registry age", format!("dangerous: {why}"))));
+    findings.extend(delay_warnings(&config.proposals, rules).into_iter().map(|why| warning("delay", why)));
     let bootnodes = network::count_bootnodes(&config.p2p.bootnodes, &rules.bootnodes).err();
     let unusable = [
         ("registry age", age.err()),

@@ -88,11 +88,20 @@ fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
     place.write("secret", &"QUJD".repeat(11), 0o644);
     let rule = format!("[[proposals.owners]]\nowner = '0x{}'\ngas_limit = 60", "ab".repeat(20));
     let config = config.replace("[api]\nlisten", "[api]\nlisten = '0.0.0.0'\n# listen");
-    let more = format!("[events]\nsubscribers_file = 'hooks.toml'\n[proposals]\ndelay_ms = 900\n{rule}");
+    let more = format!(
+        "[events]\nsubscribers_file = 'hooks.toml'\n[proposals]\ndelay_ms = 900\ngloas_delay_ms = 1\n{rule}"
+    );
     place.write("capstan.toml", &format!("{config}{more}"), 0o600);
     let told = command(&place, &["reload"]);
     let warnings: Vec<_> = told.stdout.lines().filter(|line| line.starts_with("warning: ")).collect();
-    for words in ["owners[0].gas_limit", "delay_ms", "beyond loopback", "wrong checksum", "chmod 600"] {
+    for words in [
+        "owners[0].gas_limit",
+        ".delay_ms",
+        "gloas_delay_ms",
+        "beyond loopback",
+        "wrong checksum",
+        "chmod 600",
+    ] {
         assert!(warnings.iter().any(|line| line.contains(words)), "{words}: {}{}", told.stdout, told.stderr);
     }
     node.until("owners[0].gas_limit");
@@ -101,6 +110,12 @@ fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
     }
     assert!(command(&place, &["reload"]).stdout.contains("gas_limit=60 (0 validators)"));
     assert_eq!(node.status()["owner_rules"][0]["validators"], 0);
+
+    place.write("capstan.toml", &format!("{config}{more}\nbuilders = ['https://relay.example']"), 0o600);
+    let refused = command(&place, &["reload"]);
+    let line = "{ url = \"https://relay.example\", max_execution_payment_gwei = ";
+    assert!(refused.code == 2 && refused.stderr.contains(line), "{}", refused.stderr);
+    assert!(node.status()["owner_rules"][0]["builders"].is_null());
 }
 
 #[test]

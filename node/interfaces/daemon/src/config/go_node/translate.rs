@@ -10,8 +10,6 @@ use crate::errors::usage;
 /// Converts a value; `None` if the Go node rejects it too.
 type Convert = fn(&str) -> Option<Value>;
 
-const GLOAS_DELAY: &str = "proposals.gloas_delay_ms";
-
 pub(super) const SETTINGS: [(Name, &str, Convert); 20] = [
     (BEACON, "beacon.urls", addresses),
     (("eth1.ETH1Addr", "ETH_1_ADDR"), "execution.urls", addresses),
@@ -30,7 +28,7 @@ pub(super) const SETTINGS: [(Name, &str, Convert); 20] = [
     (("ssv.CustomNetwork.Bootnodes", ""), "p2p.bootnodes", list),
     (("Graffiti", "GRAFFITI"), "proposals.graffiti", text),
     (("ProposerDelay", "PROPOSER_DELAY"), "proposals.delay_ms", millis),
-    (("ProposerDelayEPBS", "PROPOSER_DELAY_EPBS"), GLOAS_DELAY, millis),
+    (("ProposerDelayEPBS", "PROPOSER_DELAY_EPBS"), "proposals.gloas_delay_ms", millis),
     (("ssv.ValidatorOptions.ExperimentalGasLimit", "EXPERIMENTAL_GAS_LIMIT"), "proposals.gas_limit", number),
     (
         ("ssv.ValidatorOptions.ExperimentalGasLimitEPBS", "EXPERIMENTAL_GAS_LIMIT_EPBS"),
@@ -56,7 +54,7 @@ const ADVICE: [(&[&str], &str); 7] = [
 /// Imports the settings with an equivalent.
 ///
 /// # Errors
-/// A value is invalid, for the Go node too.
+/// A value is invalid, for the Go node too, or a builder's entry lacks what only the operator can choose.
 pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
     let mut config = Table::new();
     for (name, key, convert) in SETTINGS {
@@ -72,13 +70,9 @@ pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
         // The Go node takes 0 for "not set".
         if value != Value::Integer(0) {
             set(&mut config, key, value);
-            if key == "proposals.delay_ms" {
-                // The Go node's delay ends at Gloas, unless the next row sets it.
-                set(&mut config, GLOAS_DELAY, 0);
-            }
         }
     }
-    super::builders::take(go, &mut config);
+    super::builders::take(go, &mut config)?;
     Ok(config)
 }
 

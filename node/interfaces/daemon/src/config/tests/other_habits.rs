@@ -181,7 +181,6 @@ fn values_are_read_as_other_tools_hand_them_out() {
     for (key, clean, other) in [
         ("beacon.urls", "http://a:1 http://u:p@b:2", "http://a:1;u:p@b:2"),
         ("beacon.urls", "http://me:a%2Fb%2Cc@a:5052/?ids=1%2C2", "me:a%2Fb%2Cc@a:5052/?ids=1%2C2"),
-        ("proposals.builders", "https://a https://b", "https://a,https://b"),
         ("proposals.gas_limit", "36000000", "3.6e+07"),
         ("signer.web3signer_url", "http://localhost:9000", "localhost:9000"),
         ("p2p.bootnodes", "enr:a,enr:b,enr:c", "enr:a enr:b\nenr:c\n"),

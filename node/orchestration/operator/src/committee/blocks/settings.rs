@@ -3,7 +3,7 @@
 use std::fmt;
 
 use types::rules::{ChainRules, NetworkRules};
-use types::{ByteList, Epoch, PublicKeyBytes};
+use types::{BeaconFork, ByteList, Epoch, PublicKeyBytes};
 
 use crate::committee::blocks::owner_rules::RulesByOwner;
 
@@ -32,10 +32,10 @@ pub struct ProposalConfig {
     /// The percentage by which a builder's bid is weighted against a local block. 0 prefers the local block,
     /// 100 takes whichever pays more, and 2^64-1 prefers the builder's block.
     pub builder_boost_factor: u64,
-    /// Delay from the start of the slot until a block is requested, in milliseconds.
+    /// Delay from the start of the slot until a block is requested before Gloas, in milliseconds.
     pub delay_millis: u64,
-    /// Replaces `delay_millis` from Gloas on, if set.
-    pub gloas_delay_millis: Option<u64>,
+    /// The same from Gloas on.
+    pub gloas_delay_millis: u64,
     /// The minimum value of a builder's bid from Gloas on, in gwei.
     pub min_bid: u64,
     /// The builders that the beacon nodes query directly from Gloas on.
@@ -90,7 +90,7 @@ impl Default for ProposalConfig {
             builder: true,
             builder_boost_factor: 100,
             delay_millis: 0,
-            gloas_delay_millis: None,
+            gloas_delay_millis: 0,
             min_bid: 0,
             builders: Vec::new(),
             owners: RulesByOwner::default(),
@@ -99,9 +99,24 @@ impl Default for ProposalConfig {
 }
 
 impl ProposalConfig {
+    /// Returns the configured delay of block requests in `fork`, in milliseconds. A delay from before Gloas
+    /// ends with that fork, whose attestations are due earlier.
+    #[must_use]
+    pub fn delay_millis_in(&self, fork: BeaconFork) -> u64 {
+        if fork.is_gloas() { self.gloas_delay_millis } else { self.delay_millis }
+    }
+
     /// Returns the builder boost factor for block requests, which is 0 if builders are disabled.
     pub(crate) const fn boost_factor(&self) -> u64 {
         if self.builder { self.builder_boost_factor } else { LOCAL }
+    }
+
+    /// Whether a builder's block can win in `fork`. From Gloas on, a direct builder may have a factor of its
+    /// own.
+    #[must_use]
+    pub fn wants_builders_block(&self, fork: BeaconFork) -> bool {
+        let has_own_factor = |builder: &DirectBuilder| builder.boost_factor.is_some_and(|own| own != LOCAL);
+        self.boost_factor() != LOCAL || fork.is_gloas() && self.builders.iter().any(has_own_factor)
     }
 
     /// Returns the distinct authentication data of the direct builders, in order. Builders with the same data
@@ -152,6 +167,27 @@ mod tests {
         assert_eq!(network.registration_gas_limit(&rules, Epoch(385_149)), 30_000_000);
         assert_eq!(network.registration_gas_limit(&rules, Epoch(385_150)), 36_000_000);
         assert_eq!(own.registration_gas_limit(&rules, Epoch(385_150)), 1);
+    }
+
+    #[test]
+    fn each_delay_counts_only_on_its_side_of_gloas() {
+        let delays = |settings: ProposalConfig| {
+            [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| settings.delay_millis_in(fork))
+        };
+        assert_eq!(delays(ProposalConfig { delay_millis: 700, ..ProposalConfig::default() }), [700, 0]);
+        assert_eq!(delays(ProposalConfig { gloas_delay_millis: 200, ..ProposalConfig::default() }), [0, 200]);
+    }
+
+    #[test]
+    fn a_builder_with_a_factor_of_its_own_is_waited_for_from_gloas_on() {
+        let wanted = |boost_factor| {
+            let builders = vec![DirectBuilder { boost_factor, ..DirectBuilder::default() }];
+            let settings =
+                ProposalConfig { builder_boost_factor: LOCAL, builders, ..ProposalConfig::default() };
+            [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| settings.wants_builders_block(fork))
+        };
+        assert_eq!(wanted(Some(100)), [false, true]);
+        assert_eq!(wanted(None), [false, false]);
     }
 
     #[test]

@@ -137,7 +137,7 @@ fn place_with_secrets() -> Place {
     let config = fs::read_to_string(place.path("capstan.toml")).unwrap();
     let config = format!(
         "{config}token_file = \"api.token\"\n[checkpoint]\nsources = [\"{echo}/{CHECKPOINT}/file\"]\ndigest = \"0x{}\"\n\
-         [proposals]\nbuilders = [{{ url = \"{echo}/?key={BUILDER}\", auth_data = \"0x{}\" }}]\n\
+         [proposals]\nbuilders = [{{ url = \"{echo}/?key={BUILDER}\", auth_data = \"0x{}\", max_execution_payment_gwei = 0 }}]\n\
          [traces]\nurls = [\"{echo}/{TRACES_PATH}\"]\nheaders_file = \"headers\"\n[events]\nsubscribers_file = \"subscribers.toml\"\n",
         "11".repeat(32),
         hex::encode(AUTH_DATA),
