@@ -14,8 +14,7 @@ use futures::future::join_all;
 use health::{Code, Reason};
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
-use types::beacon::BeaconFork;
-use types::{Epoch, NetworkRules, PublicKeyBytes, ValidatorIndex};
+use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 
 use super::report::{Finding, Grade, millis, whole_millis};
 use super::{Scope, habits};
@@ -230,11 +229,6 @@ async fn check_together(
         findings.push(check_expected_fork(&nodes, rules).await?);
     }
     let status = nodes.status();
-    if nodes.chain().await?.forks.epoch_of(BeaconFork::Gloas).is_some_and(|epoch| epoch != Epoch::FAR_FUTURE)
-    {
-        let versions: Vec<_> = status.nodes.iter().filter_map(|node| node.version.as_deref()).collect();
-        findings.extend(habits::check_gloas_clients(&versions));
-    }
     if lacks_builders(&config.proposals) {
         findings.extend(check_unlisted_relays(&nodes).await?);
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use registry::Probe;
 use types::NetworkRules;
+use types::rules::whole_millis;
 use url::Url;
 
 use super::report::{Finding, Grade};
@@ -21,8 +22,8 @@ pub(super) fn check_deadlines(
     rules: &NetworkRules,
 ) -> Option<Finding> {
     let differs = |(key, basis_points): (&String, &u64)| {
-        let (ours, theirs) =
-            (rules.due_millis(key)?, rules.slot_millis().saturating_mul(*basis_points) / 10_000);
+        let ours = whole_millis(rules.times().due_of_key(key)?);
+        let theirs = whole_millis(rules.times().of_basis_points(*basis_points));
         (ours.abs_diff(theirs) > ROUNDING_MILLIS)
             .then(|| format!("{key} is {theirs} ms, and {ours} ms in Capstan"))
     };
@@ -31,18 +32,6 @@ pub(super) fn check_deadlines(
         "these duties would be early or late: upgrade the beacon node or Capstan, whichever is older";
     (!differences.is_empty())
         .then(|| Grade::Warning.of("beacon deadlines", format!("{name}: {}", differences.join("; ")), advice))
-}
-
-/// Warns if all responding beacon nodes are Grandine. For chains with Gloas scheduled.
-pub(super) fn check_gloas_clients(versions: &[&str]) -> Option<Finding> {
-    let is_grandine = |version: &&str| version.to_lowercase().starts_with("grandine");
-    (!versions.is_empty() && versions.iter().all(is_grandine)).then(|| {
-        Grade::Warning.of(
-            "beacon client",
-            "from Gloas on, Grandine alone takes no part in the block that follows a withheld payload",
-            "add a beacon node of another client to beacon.urls",
-        )
-    })
 }
 
 /// Notes if a first sync of `blocks` exceeds Geth's default log index. Geth does not report its real extent.
@@ -90,11 +79,5 @@ mod tests {
         theirs.insert("ATTESTATION_DUE_BPS_GLOAS".to_owned(), 2_000);
         let found = check_deadlines("a", &theirs, &rules).unwrap();
         assert_eq!(found.detail, "a: ATTESTATION_DUE_BPS_GLOAS is 2400 ms, and 3000 ms in Capstan");
-    }
-
-    #[test]
-    fn grandine_is_warned_of_only_without_another_client() {
-        let warns = |versions: &[&str]| check_gloas_clients(versions).is_some();
-        assert!(warns(&["Grandine/2.0.0"]) && !warns(&["Grandine/2.0.0", "teku/v26.8.0"]) && !warns(&[]));
     }
 }
