@@ -83,6 +83,11 @@ export class Gossip {
     };
   }
 
+  /** Whether a peer has sent the request that is being served. */
+  get isRelayed() {
+    return this.#request.getStore()?.isRelayed === true;
+  }
+
   /**
    * Looks at every request of `server`: what a peer sent is not told again, and a node that is cut off hears neither.
    * @param {FastifyInstance} server
@@ -110,8 +115,7 @@ export class Gossip {
    * @param {Messages[K]} object
    */
   async #tell(kind, object) {
-    const isKnownToPeers = this.#request.getStore()?.isRelayed === true;
-    if (isKnownToPeers || this.#isCut || this.#peers.length === 0) return 0;
+    if (this.isRelayed || this.#isCut || this.#peers.length === 0) return 0;
     const waiting = this.#waiting[kind];
     // blocks and their payloads do not wait: everything else is about them
     if (waiting.size === 0) setTimeout(() => this.#flush(kind), URGENT.has(kind) ? 0 : COLLECT_MILLIS);
