@@ -4,6 +4,7 @@
 #![allow(missing_docs, reason = "answers, routes and the parts of a request have their own names")]
 
 mod habits;
+mod proposal;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -20,6 +21,7 @@ use tokio::sync::{mpsc, watch};
 
 use self::habits::Acting;
 pub use self::habits::{BAD_SIGNATURE, Conditions, clients};
+pub use self::proposal::{BlockState, PayloadState, Proposal};
 
 pub const GENESIS: &str = include_str!("../answers/genesis.json");
 pub const SPEC: &str = include_str!("../answers/spec.json");
@@ -49,6 +51,11 @@ pub const PATH_PREPARE: &str = "/eth/v1/validator/prepare_beacon_proposer";
 pub const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
 pub const PATH_PUBLISH: &str = "/eth/v2/beacon/blocks";
 pub const PATH_PUBLISH_BLINDED: &str = "/eth/v2/beacon/blinded_blocks";
+pub const PATH_PAYLOADS: &str = "/eth/v1/beacon/execution_payload_envelopes";
+pub const PATH_PTC_DUTIES: &str = "/eth/v1/validator/duties/ptc/";
+pub const PATH_PAYLOAD_DATA: &str = "/eth/v1/validator/payload_attestation_data";
+pub const PATH_PAYLOAD_ATTESTATIONS: &str = "/eth/v1/beacon/pool/payload_attestations";
+pub const PATH_PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 
 /// What to answer.
 #[derive(Clone)]

@@ -1,6 +1,7 @@
 // Stands before a beacon node that is in step and has no relay, and answers as another client would. The habits are those of the mock beacon
-// node, and are explained in `node/tools/test-support/src/beacon_node/habits.rs`. Left out is what needs a reorganisation, a sync or a validator that
-// has left; and since the node behind has had the whole batch, a client that stops at a bad item only does not name it here.
+// node, and are explained in `node/tools/test-support/src/beacon_node/habits.rs`. Left out is what needs a reorganisation, a sync, an import under way, a
+// second signer or a validator that has left. The node behind answers for blocks and payloads as Lighthouse does.
+// Since it has had the whole batch, a client that stops at a bad item only does not name it here.
 import { readFileSync } from "node:fs";
 import http from "node:http";
 import { BeaconApi } from "../../lib/beacon-api.mjs";
@@ -8,7 +9,7 @@ import { bodyOf } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 /** @import { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http" */
 
-/** @typedef {{ status?: number, message?: string, text?: string, paths?: string[], items?: string, epochs?: number, most?: number }} Habit */
+/** @typedef {{ status?: number, message?: string, text?: string, paths?: string[], items?: string, epochs?: number, most?: number, keeps?: boolean, drops_blobs?: boolean }} Habit */
 /** @typedef {{ status: number, headers: OutgoingHttpHeaders, body: Buffer | string }} Answer */
 
 /** @type {Record<string, { version: string, like?: string, habits: Record<string, Habit | undefined> }>} */
@@ -16,12 +17,19 @@ export const BEACON_CLIENTS = JSON.parse(readFileSync(new URL("../../../../node/
 
 const DATA = "/eth/v1/validator/attestation_data";
 const AGGREGATES = "/eth/v2/validator/aggregate_and_proofs";
+const BLOCKS = "/eth/v2/beacon/blocks";
+const PAYLOADS = "/eth/v1/beacon/execution_payload_envelopes";
+const PAYLOAD_DATA = "/eth/v1/validator/payload_attestation_data";
+/** Of a slot: when payload attestations are due. */
+const PAYLOAD_ATTESTATIONS_DUE = 0.75;
 /** @type {Record<string, string>} */
 const BAD_ITEM = {
   "/eth/v2/beacon/pool/attestations": "bad_attestation",
   "/eth/v1/beacon/pool/sync_committees": "bad_sync_message",
   [AGGREGATES]: "bad_aggregate",
   "/eth/v1/validator/contribution_and_proofs": "bad_contribution",
+  "/eth/v1/beacon/pool/payload_attestations": "bad_payload_attestation",
+  "/eth/v1/validator/proposer_preferences": "bad_preferences",
 };
 /** @type {Record<string, string>} */
 const NOTHING = { "/eth/v2/validator/aggregate_attestation": "no_aggregate", "/eth/v1/validator/sync_committee_contribution": "no_contribution" };
@@ -34,10 +42,35 @@ const NOTHING = { "/eth/v2/validator/aggregate_attestation": "no_aggregate", "/e
 const json = (status, value) => ({ status, headers: { "content-type": "application/json" }, body: JSON.stringify(value) });
 
 /**
+ * @param {number} status
+ * @returns {Answer}
+ */
+const empty = (status) => ({ status, headers: {}, body: "" });
+
+/**
  * @param {Habit} habit
  * @param {object} [more]
  */
-const refusal = ({ status = 500, message }, more = {}) => json(status, { code: status, message, ...more });
+const refusal = ({ status = 500, message }, more = {}) => (message ? json(status, { code: status, message, ...more }) : empty(status));
+
+/**
+ * The block of a signed envelope with its blobs, in SSZ. Before its root are an offset, the signature, two offsets and the builder.
+ * @param {Buffer} contents
+ */
+function blockRootOf(contents) {
+  const at = contents.readUInt32LE(0) + 4 + 96 + 8 + 8;
+  return `0x${contents.toString("hex", at, at + 32)}`;
+}
+
+/**
+ * Whether payload attestation data say that payload and blobs are there.
+ * @param {Answer} answer
+ */
+function isSettled({ headers, body }) {
+  if (headers["content-type"] === "application/octet-stream") return Buffer.from(body).subarray(-2).every(Boolean);
+  const { data } = JSON.parse(body.toString());
+  return data.payload_present && data.blob_data_available;
+}
 
 /**
  * Of the minimal preset: no bits, and the point at infinity.
@@ -52,6 +85,8 @@ class Acting {
   #node;
   /** @type {{ slot: number, answer: Answer } | undefined} */
   #firstData;
+  /** @type {string | undefined} the block whose payload came early, and was kept without its blobs */
+  #kept;
 
   /**
    * @param {string} client
@@ -81,10 +116,18 @@ class Acting {
     if (own) return send(own);
 
     const headers = { ...request.headers, ...(jsonOnly?.paths?.includes(url.pathname) ? { accept: "application/json" } : {}) };
-    /** @type {IncomingMessage} */
-    const given = await new Promise((resolve, reject) => http.request(this.#target, { method: request.method, path: request.url, headers }, resolve).on("error", reject).end(body));
+    /** @returns {Promise<IncomingMessage>} */
+    const pass = () => new Promise((resolve, reject) => http.request(this.#target, { method: request.method, path: request.url, headers }, resolve).on("error", reject).end(body));
+    /** @returns {Promise<Answer>} */
+    const ask = async () => {
+      const given = await pass();
+      return { status: given.statusCode ?? 502, headers: given.headers, body: await bodyOf(given) };
+    };
+    if (url.pathname === PAYLOADS) return send(await this.#payload(blockRootOf(body), ask));
+    if (url.pathname === PAYLOAD_DATA) return send(await this.#payloadData(Number(url.searchParams.get("slot")), ask));
+    if (!isStream) return send(this.#after(url, await ask()));
+    const given = await pass();
     const status = given.statusCode ?? 502;
-    if (!isStream) return send(this.#after(url, { status, headers: given.headers, body: await bodyOf(given) }));
     response.writeHead(status, given.headers).flushHeaders();
     if (greets?.text && status === 200) response.write(greets.text);
     response.on("close", () => given.destroy());
@@ -99,7 +142,7 @@ class Acting {
   async #before({ pathname, searchParams }, body) {
     const { no_relay_registration: registration, no_relay_block: block, liveness_off: liveness, many_aggregates: many } = this.#habits;
     if (pathname === "/eth/v1/node/version") return json(200, { data: { version: this.#version } });
-    if (pathname === "/eth/v1/validator/register_validator") return registration ? refusal(registration) : { status: 200, headers: {}, body: "" };
+    if (pathname === "/eth/v1/validator/register_validator") return registration ? refusal(registration) : empty(200);
     if (pathname === "/eth/v2/beacon/blinded_blocks" && block) return refusal(block);
     if (pathname.startsWith("/eth/v1/validator/liveness/") && liveness) return refusal(liveness);
     if (pathname === AGGREGATES && many?.most && JSON.parse(body.toString()).length > many.most) return refusal(many);
@@ -112,6 +155,42 @@ class Acting {
     const age = (await this.#node.currentSlot()) - slot;
     if (past && age > (past.epochs ?? 0) * SLOTS_PER_EPOCH) return refusal(past);
     return this.#firstData?.slot === slot ? this.#firstData.answer : undefined;
+  }
+
+  /**
+   * @param {string} root of the payload's block
+   * @param {() => Promise<Answer>} ask passes the payload on to the node
+   */
+  async #payload(root, ask) {
+    const { early_payload: early, known_payload: known } = this.#habits;
+    const isKnown = known && (this.#kept === root || (await this.#hasPayload(root)));
+    if (isKnown && known.drops_blobs) return refusal(known);
+    const answer = await ask();
+    if (early && answer.body.includes("BlockRootUnknown")) {
+      if (early.keeps) this.#kept = root;
+      return refusal(early);
+    }
+    return isKnown && answer.status === 200 ? refusal(known) : answer;
+  }
+
+  /** @param {string} root */
+  async #hasPayload(root) {
+    const { ok, body } = await fetch(`${this.#target}${PAYLOADS}/${root}`);
+    await body?.cancel();
+    return ok;
+  }
+
+  /**
+   * @param {number} slot
+   * @param {() => Promise<Answer>} ask passes the request on to the node
+   */
+  async #payloadData(slot, ask) {
+    const { other_slots_payload_data: other, unsettled_payload_data: unsettled } = this.#habits;
+    const { genesisMillis, slotMillis } = await this.#node.clock();
+    const intoSlot = (Date.now() - genesisMillis) / slotMillis - slot;
+    if (other && Math.floor(intoSlot) !== 0) return refusal(other);
+    const answer = await ask();
+    return unsettled && intoSlot < PAYLOAD_ATTESTATIONS_DUE && answer.status === 200 && !isSettled(answer) ? refusal(unsettled) : answer;
   }
 
   /**
@@ -129,6 +208,8 @@ class Acting {
       const { date: _date, ...headers } = answer.headers;
       this.#firstData = { slot: Number(searchParams.get("slot")), answer: { ...answer, headers } };
     }
+    if (pathname === BLOCKS && answer.status === 202) return habits.known_block ? refusal(habits.known_block) : empty(200);
+    if (pathname.startsWith("/eth/v1/validator/duties/ptc/") && answer.status === 400 && habits.ptc_before_fork) return refusal(habits.ptc_before_fork);
     const nothing = habits[NOTHING[pathname]];
     if (nothing && answer.status === 404) return nothing.status === 200 ? contributionOfNobody(searchParams) : refusal(nothing);
     const bad = habits[BAD_ITEM[pathname]];

@@ -1,8 +1,10 @@
 // Each operator has the habits of another beacon client and another execution client before its nodes, with default settings and no relay.
-// A committee would hide one operator that fails, so each is also judged alone.
+// The chain goes from Fulu to Gloas. A committee would hide one operator that fails, so each is also judged alone.
+import { PTC_SIZE } from "@lodestar/params";
 import { claimBlocks, claimFinality, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { claimSelected, noteLedgers, selectedIn } from "../../judge/ledger-claims.mjs";
+import { accountPayloads, accountSeats } from "../../judge/payloads.mjs";
 import { keyOf } from "../../lib/keys.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
@@ -21,13 +23,13 @@ export const CLIENTS = {
   ...ALL_DUTIES,
   name: "clients",
   beacons: ["beacon"],
-  forks: { fulu: 0, boole: 1 },
+  forks: { fulu: 0, boole: 1, gloas: 5 },
   doppelganger: [],
   asksBuilder: true,
   habits: {
     1: { beacon: "lighthouse", execution: "geth" },
     2: { beacon: "prysm", execution: "nethermind" },
-    3: { beacon: "teku_26_6", execution: "besu" },
+    3: { beacon: "lighthouse", execution: "besu" },
     4: { beacon: "nimbus", execution: "reth" },
     5: { beacon: "grandine", execution: "erigon" },
     6: { beacon: "teku", execution: "geth" },
@@ -35,9 +37,10 @@ export const CLIENTS = {
   },
 };
 
-const EPOCHS = { first: 2, last: 4, settling: 1 };
+const EPOCHS = { first: 2, last: 6, settling: 1 };
 /** Of an operator's own votes and of the heads that it is told. Where its committee has a quorum without it, a busy machine may drop one. */
 const OWN_SHARE = 0.95;
+const SEATS_SHARE = 0.95;
 
 /** @param {Network} net */
 export async function runClients(net) {
@@ -53,6 +56,7 @@ export async function runClients(net) {
   claimVotes(net, window);
   claimSync(net, window);
   claimSelected(net, window, await selectedIn(net, window));
+  claimPayloads(net, windowOf(CLIENTS.forks.gloas, EPOCHS.last));
 
   report.section("each operator alone");
   for (const [id, { beacon, execution }] of Object.entries(CLIENTS.habits)) {
@@ -66,6 +70,18 @@ export async function runClients(net) {
   await claimOneRegistry(net);
   noteLedgers(net, window);
   noteRefusals(net);
+}
+
+/**
+ * @param {Network} net
+ * @param {Window} window
+ */
+function claimPayloads({ report, evidence: { blocks } }, window) {
+  const { due, full, missing } = accountPayloads({ window, blocks });
+  const lost = missing.filter((slot) => blocks.has(slot));
+  report.check("every block of Gloas has its payload", full > 0 && lost.length === 0, `${full} in ${due} slots${examples(lost)}`);
+  const seats = accountSeats({ window, blocks, seats: PTC_SIZE });
+  report.check(`${inPercent(SEATS_SHARE)} of the payload attestations are in the next block`, seats.due > 0 && ratio(seats.right, seats.due) >= SEATS_SHARE, `${seats.right} of ${seats.due} seats${examples(seats.missing)}`);
 }
 
 /**

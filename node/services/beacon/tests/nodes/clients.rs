@@ -1,9 +1,11 @@
 //! What must hold with any beacon node: each test runs once for each client's habits, as
 //! `clients::CLIENT::TEST`.
 
+mod gloas;
 mod reads;
 mod submissions;
 
+use self::gloas::*;
 use self::reads::*;
 use self::submissions::*;
 use crate::support::*;
@@ -43,25 +45,28 @@ fn assert_not_blamed(nodes: &BeaconNodes) {
 }
 
 macro_rules! with_each {
-    ([$($client:ident),*] $tests:tt) => {
-        $(with_each!($client $tests);)*
+    (current: [$($client:ident),*] older: [$($older:ident),*] tests: $tests:tt under_gloas: $gloas:tt) => {
+        $(with_each!($client $tests $gloas);)*
+        $(with_each!($older $tests);)*
 
         #[test]
         fn no_client_is_left_out() {
-            assert_eq!(clients(), [$(stringify!($client)),*]);
+            let mut tested = [$(stringify!($client),)* $(stringify!($older),)*];
+            tested.sort_unstable();
+            assert_eq!(clients(), tested);
         }
     };
-    ($client:ident [$($test:ident,)*]) => {
+    ($client:ident $([$($test:ident,)*])*) => {
         mod $client {
-            $(#[tokio::test]
+            $($(#[tokio::test]
             async fn $test() {
                 super::$test(stringify!($client)).await;
-            })*
+            })*)*
         }
     };
 }
 
-with_each!([grandine, lighthouse, lodestar, nimbus, prysm, teku, teku_26_6] [
+with_each!(current: [grandine, lighthouse, lodestar, nimbus, prysm, teku] older: [grandine_2, prysm_7_1, teku_26_6] tests: [
     a_node_is_ready_while_it_is_at_the_head,
     heads_and_reorganisations_are_told,
     duties_are_read,
@@ -69,10 +74,19 @@ with_each!([grandine, lighthouse, lodestar, nimbus, prysm, teku, teku_26_6] [
     a_slower_node_is_asked_for_data_when_it_has_the_head,
     what_was_collected_is_read_and_nothing_is_nobodys_fault,
     liveness_is_told_or_not_known,
+    a_second_signer_never_passes_for_silent,
     a_bad_item_fails_no_other,
     a_long_batch_arrives_whole,
     a_syncing_node_refuses_nothing_for_good,
     a_validator_that_has_left_spoils_no_subscription,
     a_node_without_a_relay_says_so_and_is_no_worse_for_it,
     a_block_is_built_and_published,
+] under_gloas: [
+    a_payload_is_taken_with_its_blobs,
+    a_payload_is_taken_though_its_block_is_still_being_imported,
+    a_payload_that_the_node_has_is_a_success_and_is_soon_left_alone,
+    the_forks_first_ptc_duties_are_read_when_it_has_begun,
+    a_missing_payload_is_told_when_payload_attestations_are_due,
+    the_refusal_of_another_slot_does_not_pass_for_an_empty_slot,
+    a_bad_payload_attestation_or_preference_fails_no_other,
 ]);

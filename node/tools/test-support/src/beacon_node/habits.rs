@@ -2,6 +2,7 @@
 //!
 //! `habits/beacon.json` has the habits of each client, with the version and the file in which each was read; the proxy of the local
 //! network reads it too. A client has those that are listed, and those of the client that it is `like`. `status` and `message` are its answer.
+//! An entry that is `like` another is an older release, from before Gloas.
 //!
 //! | Habit | The client |
 //! |---|---|
@@ -14,12 +15,20 @@
 //! | `past_data` | refuses attestation data that is more than `epochs` old |
 //! | `keeps_first_data` | repeats its first attestation data of a slot, whatever head comes |
 //! | `no_aggregate`, `no_contribution` | has collected nothing; with status 200 it gives one that nobody has signed |
-//! | `bad_attestation`, `bad_sync_message`, `bad_aggregate`, `bad_contribution` | meets a bad item in a batch. `items`: it takes the others and the bad ones are `named` or `unnamed`, or it `stops` there |
+//! | `bad_attestation`, `bad_sync_message`, `bad_aggregate`, `bad_contribution`, `bad_payload_attestation`, `bad_preferences` | meets a bad item in a batch. `items`: it takes the others and the bad ones are `named` or `unnamed`, or it `stops` there |
 //! | `quotes_index` | writes the index of a refused item as a string |
 //! | `many_aggregates` | refuses a batch of more than `most` |
 //! | `left_validator` | refuses all sync subscriptions if one is of a validator that has left |
 //! | `no_relay_registration`, `no_relay_block` | has no relay for registrations, or for a blinded block |
 //! | `liveness_off` | needs a flag to tell of liveness |
+//! | `hears_few_attesters` | calls a validator live only if it attested on one of the node's own few subnets, which here is never |
+//! | `known_block` | answers a block that it has imported already |
+//! | `answers_while_importing` | takes a block at once, though it is still importing the copy from gossip |
+//! | `early_payload` | answers a payload whose block it has not imported. If it `keeps` the payload, then without the blobs |
+//! | `known_payload` | answers a payload that it has already. It takes the blobs, unless it `drops_blobs` |
+//! | `ptc_before_fork` | refuses the PTC duties of Gloas's first epoch until that begins |
+//! | `other_slots_payload_data` | refuses payload attestation data of any slot but its clock's |
+//! | `unsettled_payload_data` | refuses payload attestation data before they are due, unless payload and blobs are there |
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -27,13 +36,15 @@ use std::sync::LazyLock;
 use axum::http::{HeaderValue, header};
 use serde_json::{Value, json};
 use types::beacon::AttestationData;
+use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{Decode, Root, SignatureBytes};
 
 use super::{
     Answer, DATA_SSZ, FakeNode, PATH_AGGREGATE, PATH_AGGREGATES, PATH_ATTESTATIONS,
-    PATH_COMMITTEE_SUBSCRIPTIONS, PATH_CONTRIBUTION, PATH_CONTRIBUTIONS, PATH_DATA, PATH_PREPARE,
-    PATH_PUBLISH, PATH_PUBLISH_BLINDED, PATH_REGISTER, PATH_SYNC_MESSAGES, PATH_SYNC_SUBSCRIPTIONS,
-    PATH_SYNCING, PATH_VERSION, Seen, VERSION, changed,
+    PATH_COMMITTEE_SUBSCRIPTIONS, PATH_CONTRIBUTION, PATH_CONTRIBUTIONS, PATH_DATA,
+    PATH_PAYLOAD_ATTESTATIONS, PATH_PAYLOAD_DATA, PATH_PAYLOADS, PATH_PREFERENCES, PATH_PREPARE,
+    PATH_PTC_DUTIES, PATH_PUBLISH, PATH_PUBLISH_BLINDED, PATH_REGISTER, PATH_SYNC_MESSAGES,
+    PATH_SYNC_SUBSCRIPTIONS, PATH_SYNCING, PATH_VERSION, Proposal, Seen, VERSION, changed,
 };
 use crate::beacon_chain::{PATH_LIVENESS, SLOTS_PER_EPOCH};
 
@@ -44,11 +55,13 @@ static CLIENTS: LazyLock<BTreeMap<String, Value>> =
 pub const BAD_SIGNATURE: SignatureBytes = SignatureBytes([0xbd; 96]);
 
 /// The habit for a bad item, by the path of its batch.
-const BATCHES: [(&str, &str); 4] = [
+const BATCHES: [(&str, &str); 6] = [
     (PATH_ATTESTATIONS, "bad_attestation"),
     (PATH_SYNC_MESSAGES, "bad_sync_message"),
     (PATH_AGGREGATES, "bad_aggregate"),
     (PATH_CONTRIBUTIONS, "bad_contribution"),
+    (PATH_PAYLOAD_ATTESTATIONS, "bad_payload_attestation"),
+    (PATH_PREFERENCES, "bad_preferences"),
 ];
 
 /// The names that [`FakeNode::start_as`] takes, in alphabetical order.
@@ -67,6 +80,11 @@ pub struct Conditions {
     pub tracks_liveness: bool,
     /// Indices of validators that have left.
     pub left: Vec<u64>,
+    /// The epoch in which Gloas begins.
+    pub gloas_epoch: u64,
+    /// Its clock has reached the time at which the slot's payload attestations are due.
+    pub are_payload_attestations_due: bool,
+    pub proposal: Proposal,
 }
 
 /// The client that a node acts as. By default none: it has no habits, and the script alone answers.
@@ -99,6 +117,9 @@ impl FakeNode {
             PATH_REGISTER,
             PATH_PUBLISH,
             PATH_PUBLISH_BLINDED,
+            PATH_PAYLOADS,
+            PATH_PAYLOAD_ATTESTATIONS,
+            PATH_PREFERENCES,
         ] {
             node.on(path, Answer::ok(""));
         }
@@ -113,6 +134,11 @@ impl FakeNode {
     /// Changes what its habits depend on.
     pub fn set(&self, change: impl FnOnce(&mut Conditions)) {
         change(&mut self.script().acting.conditions);
+    }
+
+    /// What its client has of the block and the payload that were sent to it.
+    pub fn proposal(&self) -> Proposal {
+        self.script().acting.conditions.proposal
     }
 
     /// The items that its client has taken of the batches and sync subscriptions sent to this path, each once.
@@ -188,8 +214,15 @@ impl Acting {
         if let Some(habit) = self.habit_at("while_syncing", &seen.path).filter(|_| is_syncing) {
             return Some(refusal(habit));
         }
+        if let Some(answer) = self.conditions.proposal.answer(&seen.path, &self.habits) {
+            return Some(answer);
+        }
         match seen.path.as_str() {
             PATH_DATA => self.data(parameter(seen, "slot").parse().unwrap()),
+            PATH_PAYLOAD_DATA if parameter(seen, "slot").parse() != Ok(self.conditions.slot) => {
+                self.habit("other_slots_payload_data").map(refusal)
+            }
+            path if self.is_ptc_before_fork(path) => self.habit("ptc_before_fork").map(refusal),
             PATH_SYNC_SUBSCRIPTIONS => self.sync_subscriptions(seen),
             PATH_REGISTER if !has_relay => self.habit("no_relay_registration").map(refusal),
             PATH_PUBLISH_BLINDED if !has_relay => self.habit("no_relay_block").map(refusal),
@@ -217,6 +250,16 @@ impl Acting {
                 self.first_data = Some((parameter(seen, "slot").parse().unwrap(), answer.clone()));
                 answer
             }
+            (PATH_PAYLOAD_DATA, _)
+                if !self.conditions.are_payload_attestations_due && may_change(&answer) =>
+            {
+                self.habit("unsettled_payload_data").map_or(answer, refusal)
+            }
+            (path, Answer::Json(200, body))
+                if path.starts_with(PATH_LIVENESS) && self.habit("hears_few_attesters").is_some() =>
+            {
+                Answer::ok(&body.replace(r#""is_live":true"#, r#""is_live":false"#))
+            }
             (PATH_AGGREGATE, Answer::Json(404, _)) => self.habit("no_aggregate").map_or(answer, refusal),
             (PATH_CONTRIBUTION, Answer::Json(404, _)) => match self.habit("no_contribution") {
                 Some(habit) if habit["status"] == 200 => contribution_of_nobody(seen),
@@ -224,6 +267,11 @@ impl Acting {
             },
             _ => answer,
         }
+    }
+
+    fn is_ptc_before_fork(&self, path: &str) -> bool {
+        let Conditions { slot, gloas_epoch, .. } = self.conditions;
+        path == format!("{PATH_PTC_DUTIES}{gloas_epoch}") && slot / SLOTS_PER_EPOCH < gloas_epoch
     }
 
     fn data(&self, slot: u64) -> Option<Answer> {
@@ -286,9 +334,25 @@ impl Acting {
     }
 }
 
-fn refusal(habit: &Value) -> Answer {
+/// Its body is empty if the habit has no message.
+pub(super) fn refusal(habit: &Value) -> Answer {
     let status = u16::try_from(habit["status"].as_u64().unwrap()).unwrap();
-    Answer::Json(status, json!({ "code": status, "message": habit["message"] }).to_string())
+    let body = habit.get("message").map(|message| json!({ "code": status, "message": message }).to_string());
+    Answer::Json(status, body.unwrap_or_default())
+}
+
+/// Whether these are payload attestation data that lack the payload or its blobs.
+fn may_change(answer: &Answer) -> bool {
+    let data = match answer {
+        Answer::Ssz(bytes) | Answer::SszWith(bytes, _) => {
+            PayloadAttestationData::from_ssz_bytes(bytes).unwrap()
+        }
+        Answer::Json(200, body) => {
+            serde_json::from_value(serde_json::from_str::<Value>(body).unwrap()["data"].take()).unwrap()
+        }
+        Answer::Json(..) | Answer::Never | Answer::By(_) => return false,
+    };
+    !(data.payload_present && data.blob_data_available)
 }
 
 fn items(seen: &Seen) -> Vec<Value> {
