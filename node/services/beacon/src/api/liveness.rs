@@ -10,6 +10,7 @@ use crate::http::error::Result;
 use crate::http::json::{Data, encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::node::Node;
+use crate::node::health::Health;
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,12 @@ struct RewardJson {
     validator_index: Quoted,
     source: String,
     target: String,
+}
+
+/// Nimbus 26.12.1 counts only the attestations on its own subnets, by default 2 of 64, and none in aggregates
+/// or blocks. So it calls nearly every validator that attests elsewhere "not live".
+fn hears_all_attesters(health: &Health) -> bool {
+    !health.is_client("Nimbus")
 }
 
 impl BeaconNodes {
@@ -61,8 +68,8 @@ impl BeaconNodes {
     }
 
     /// Whether any beacon node saw each validator live in `epoch`, ordered by index. Validators that no node
-    /// reported on are omitted, and "not live" is no report from a node that is behind, or lately was. An
-    /// empty list makes no request.
+    /// reported on are omitted, and "not live" is no report from a node that is behind, or lately was, or
+    /// that hears few attesters. An empty list makes no request.
     ///
     /// # Errors
     /// See [`BeaconError`](crate::BeaconError).
@@ -70,6 +77,28 @@ impl BeaconNodes {
         &self,
         epoch: Epoch,
         validators: &[ValidatorIndex],
+    ) -> Result<Vec<(ValidatorIndex, bool)>> {
+        self.ask_liveness(epoch, validators, hears_all_attesters).await
+    }
+
+    /// Like [`Self::liveness`], but with the "not live" of nodes that hear few attesters. For a caller who
+    /// also asks about other validators, and so measures how many the nodes hear.
+    ///
+    /// # Errors
+    /// See [`BeaconError`](crate::BeaconError).
+    pub async fn liveness_of_sample(
+        &self,
+        epoch: Epoch,
+        validators: &[ValidatorIndex],
+    ) -> Result<Vec<(ValidatorIndex, bool)>> {
+        self.ask_liveness(epoch, validators, |_| true).await
+    }
+
+    async fn ask_liveness(
+        &self,
+        epoch: Epoch,
+        validators: &[ValidatorIndex],
+        hears_enough: fn(&Health) -> bool,
     ) -> Result<Vec<(ValidatorIndex, bool)>> {
         if validators.is_empty() {
             return Ok(Vec::new());
@@ -83,7 +112,8 @@ impl BeaconNodes {
             let read = read_json::<Data<Vec<LivenessJson>>>;
             let mut answer = supervision.ask(&node, call, request, deadline, read).await?;
             let report = node.health().report(std::time::Instant::now(), self.budgets().keep_up);
-            answer.data.retain(|one| one.is_live || (report.is_serving && report.has_kept_up));
+            let would_know = report.is_serving && report.has_kept_up && hears_enough(&node.health());
+            answer.data.retain(|one| one.is_live || would_know);
             Ok(answer)
         };
         let answers = self.survey(call, ask).await?;

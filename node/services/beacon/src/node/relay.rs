@@ -99,7 +99,7 @@ impl Relay {
 }
 
 impl Health {
-    fn is_client(&self, name: &str) -> bool {
+    pub(crate) fn is_client(&self, name: &str) -> bool {
         self.version.as_ref().is_some_and(|version| version.starts_with(name))
     }
 

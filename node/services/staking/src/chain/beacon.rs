@@ -11,7 +11,7 @@ use beacon::{
 };
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
-use types::rules::BeaconSpec;
+use types::rules::{BeaconSpec, Timetable, whole_millis};
 use types::{Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
 
 use crate::{deposit_data, grouped};
@@ -355,8 +355,8 @@ impl Beacon {
         let epoch = network.epoch_of(slot);
         let previous = Epoch(epoch.get().saturating_sub(1));
         let Some(sample) = self.sample(keys, previous, epoch).await? else { return Ok(None) };
-        let previous = sample.tally(self.nodes.liveness(previous, &sample.asked).await?)?;
-        let current = match self.nodes.liveness(epoch, &sample.asked).await {
+        let previous = sample.tally(self.nodes.liveness_of_sample(previous, &sample.asked).await?)?;
+        let current = match self.nodes.liveness_of_sample(epoch, &sample.asked).await {
             // Prysm rejects an epoch before its first block.
             Err(_) if slot < network.first_slot(epoch).saturating_add(EARLY_SLOTS) => Liveness::default(),
             answers => sample.tally(answers?)?,
@@ -382,7 +382,7 @@ impl Beacon {
     ) -> Result<Option<Liveness>, BeaconFailure> {
         let Some(sample) = self.sample(keys, epoch, epoch).await? else { return Ok(None) };
         let answers = if epoch.next() >= now {
-            self.nodes.liveness(epoch, &sample.asked).await?
+            self.nodes.liveness_of_sample(epoch, &sample.asked).await?
         } else {
             self.nodes.attested(epoch, &sample.asked).await?
         };
@@ -436,7 +436,7 @@ impl Beacon {
     pub(crate) async fn wait_until_late_in_slot(&self, spec: &BeaconSpec) -> Slot {
         let length = spec.seconds_per_slot.saturating_mul(1_000).max(1);
         let now = common::time::unix_millis().saturating_sub(spec.genesis.genesis_time.saturating_mul(1_000));
-        let late = length * 5 / 6;
+        let late = whole_millis(Timetable::new(Duration::from_millis(length)).idle_from());
         let slot = now / length + u64::from(now % length >= late);
         sleep(Duration::from_millis(slot * length + late - now)).await;
         Slot(slot)

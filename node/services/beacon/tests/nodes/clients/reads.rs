@@ -108,7 +108,7 @@ pub async fn data_are_read_and_the_refusal_of_a_past_slot_is_final(client: &str)
     assert_not_blamed(&nodes);
 }
 
-/// Asked sooner it would name another target, and Prysm would go on naming it.
+/// Asked sooner it would name another target, and Prysm 7.1 would go on naming it.
 pub async fn a_slower_node_is_asked_for_data_when_it_has_the_head(client: &str) {
     let (fast, slow) = (start(client).await, start(client).await);
     let data = vote_for(&fast, SLOT, NEW);
@@ -153,5 +153,16 @@ pub async fn liveness_is_told_or_not_known(client: &str) {
     assert_eq!(ask().await.is_err(), node.has_habit("liveness_off"));
     assert_not_blamed(&nodes);
     node.set(|conditions| conditions.tracks_liveness = true);
-    assert_eq!(ask().await.unwrap(), [(ValidatorIndex(4), false)]);
+    let told = if node.has_habit("hears_few_attesters") { None } else { Some((ValidatorIndex(4), false)) };
+    assert_eq!(ask().await.unwrap(), told.as_slice());
+}
+
+/// The doppelganger check lets a validator sign once it is told that nobody else does.
+pub async fn a_second_signer_never_passes_for_silent(client: &str) {
+    let (node, nodes) = connected(client).await;
+    node.set(|conditions| conditions.tracks_liveness = true);
+    node.on("/eth/v1/validator/liveness/1", Answer::ok(r#"{"data":[{"index":"4","is_live":true}]}"#));
+    let told = nodes.liveness(Epoch(1), &[ValidatorIndex(4)]).await.unwrap();
+    assert!(told.iter().all(|(_, is_live)| *is_live), "{told:?}");
+    assert_eq!(told.is_empty(), node.has_habit("hears_few_attesters"));
 }
