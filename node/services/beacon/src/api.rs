@@ -13,6 +13,7 @@ pub(crate) mod payload_votes;
 pub(crate) mod payloads;
 pub(crate) mod payout;
 pub(crate) mod preferences;
+pub(crate) mod publishing;
 pub(crate) mod queues;
 pub(crate) mod registrations;
 pub(crate) mod rewards;

@@ -2,7 +2,7 @@
 
 pub(crate) mod bids;
 pub(crate) mod broadcast;
-pub(crate) mod cache;
 pub(crate) mod hold;
 pub(crate) mod panel;
 pub(crate) mod parts;
+pub(crate) mod publication;

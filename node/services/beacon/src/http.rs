@@ -337,8 +337,7 @@ impl Http {
             builder = builder.header(CONSENSUS_VERSION, fork);
         }
         if request.blobs_included {
-            // The second is the name in an earlier draft of the API, which Prysm 7.1 demands.
-            builder = builder.header(BLOBS_INCLUDED, "true").header(PAYLOAD_BLINDED, "false");
+            builder = builder.header(BLOBS_INCLUDED, "true");
         }
         if let Some(url) = &request.builder_url {
             builder = builder.header(BUILDER_URL, url.clone());

@@ -20,8 +20,8 @@
 //!   read (`stream`, `sse`).
 //! * Slashings come from a separate stream (`slashing_stream`) and from blocks, and are cross-checked with
 //!   every node (`witnesses`).
-//! * The best block that the nodes in step build by a deadline is chosen (`offers`), and published through
-//!   all (`blocks`); from Gloas on its payload follows (`payloads`).
+//! * The best block that the nodes in step build by a deadline is chosen (`blocks`, `offers`, `payloads`).
+//!   One task for each node publishes it, and from Gloas on then its payload (`publication`).
 //! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`).
 //!
 //! Every call has a time budget in [`Budgets`]. Sources: beacon-APIs for the calls and their forms;
@@ -36,9 +36,10 @@ mod nodes;
 pub mod http;
 
 pub use api::aggregation::Aggregate;
-pub use api::block_contents::{BlockId, BlockVotes};
+pub use api::block_contents::{Bid, BlockId, BlockVotes};
 pub use api::blocks::{BlockRequest, ProducedBlock};
 pub use api::builders::{BuilderConfig, BuilderEntry};
+pub use api::data::DataAnswer;
 pub use api::duties::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, SyncDuties, SyncDuty};
 pub use api::finality::Finality;
 pub use api::offers::{BlockOffer, PayloadFacts};
@@ -54,7 +55,7 @@ pub use api::submissions::{Attestations, CommitteeSubscription, SyncSubscription
 pub use api::validators::{Balance, Validator, ValidatorStatus};
 pub use api::witnesses::SaidSlashed;
 pub use ask::broadcast::Submission;
-pub use ask::cache::DataAnswer;
+pub use ask::publication::{BlockOutcome, PayloadOutlet, PublicationTimes};
 pub use belief::Standing;
 pub use http::address::different_nodes;
 pub use http::call::{Budget, Budgets, Call};

@@ -2,7 +2,6 @@
 
 use crate::ask::bids::Bids;
 use crate::ask::broadcast::{Outgoing, Submission, submit_to_all};
-use crate::ask::cache::DataCache;
 use crate::ask::panel::Panel;
 use crate::ask::parts::Batch;
 use crate::belief::Belief;
@@ -59,8 +58,9 @@ pub struct BeaconNodes {
 struct Inner {
     set: watch::Sender<NodeSet>,
     supervision: Arc<Supervision>,
-    data: DataCache,
     bids: Bids,
+    /// Has one receiver for each task that is publishing a block or payload.
+    publications: watch::Sender<()>,
     events_dropped: Arc<AtomicU64>,
     forks: AbortHandle,
     branches: AbortHandle,
@@ -93,8 +93,8 @@ impl BeaconNodes {
         let inner = Inner {
             set,
             supervision,
-            data: DataCache::default(),
             bids: Bids::default(),
+            publications: watch::Sender::new(()),
             events_dropped,
             forks,
             branches: tokio::spawn(branches).abort_handle(),
@@ -272,10 +272,6 @@ impl BeaconNodes {
         Arc::clone(&self.inner.set.borrow().members)
     }
 
-    pub(crate) fn data_cache(&self) -> &DataCache {
-        &self.inner.data
-    }
-
     /// The slot of a recent block, if a beacon node reported it.
     #[must_use]
     pub fn slot_of(&self, block: Root) -> Option<Slot> {
@@ -310,6 +306,10 @@ impl BeaconNodes {
 
     pub(crate) fn bids(&self) -> &Bids {
         &self.inner.bids
+    }
+
+    pub(crate) fn publications(&self) -> &watch::Sender<()> {
+        &self.inner.publications
     }
 
     pub(crate) fn agreement(&self) -> usize {

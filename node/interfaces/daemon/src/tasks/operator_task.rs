@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use arc_swap::ArcSwapOption;
@@ -53,12 +54,30 @@ pub(crate) async fn run_operator(
 ) -> Result<()> {
     let mut sets = parts.registry.sets();
     let mut running = None;
-    let outcome = stop.run_until_cancelled(follow_registry(parts, &mut sets, &place, &mut running)).await;
+    let stopping = finish_publishing(stop.clone(), parts.beacon.clone(), publishing_grace(&parts.chain));
+    let outcome = tokio::select! {
+        biased;
+        () = stopping => None,
+        ended = follow_registry(parts, &mut sets, &place, &mut running) => Some(ended),
+    };
     place.store(None);
     if let Some(conductor) = running {
         conductor.close().await;
     }
     task_result(outcome, &stop).await
+}
+
+/// How long a stop waits for a block or payload that is being published: until any payload is due.
+pub(crate) fn publishing_grace(chain: &ChainRules) -> Duration {
+    chain.network.times().payload_due()
+}
+
+/// Waits for `stop`, and then for what is being published: no other operator may have that block or payload.
+async fn finish_publishing(stop: CancellationToken, beacon: BeaconNodes, grace: Duration) {
+    stop.cancelled().await;
+    if tokio::time::timeout(grace, beacon.until_published()).await.is_err() {
+        tracing::info!("stopping although a beacon node has not taken our block or payload");
+    }
 }
 
 /// Returns this task's result. If the registry ended, waits for `stop`, so that the error of the registry's

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use execution::IsBusy;
 use futures::FutureExt;
@@ -30,7 +29,7 @@ use crate::node::{Known, RunningNode};
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::observer_task::ObserverParts;
-use crate::tasks::operator_task::{OperatorParts, run_operator};
+use crate::tasks::operator_task::{OperatorParts, publishing_grace, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
 use crate::tasks::spare_clients::SpareClients;
 use crate::tasks::standby_group::Candidate;
@@ -194,11 +193,9 @@ impl<'a> Wiring<'a> {
             timing: Timing::of(rules),
         };
         let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armer)).await??;
-        // With slots of 12 s, until a second after attestations are due.
-        let busy = Duration::from_millis(rules.slot_millis()).saturating_mul(5) / 12;
         let follower = follower
             .with_changing_urls(self.reloadable.execution_urls.clone())
-            .giving_way_for(busy)
+            .giving_way_for(rules.times().registry_yields_until())
             .with_audit_pace(self.reloadable.audit_pace.clone(), self.near_proposals());
         Ok((registry, follower))
     }
@@ -381,7 +378,9 @@ impl<'a> Wiring<'a> {
             skips_silent_leaders: self.setup.config.consensus.skip_silent_leaders,
             serve_last: self.reloadable.serve_last,
         };
-        self.tasks.start("conductor", |stop| run_operator(parts, Arc::clone(&self.node.overview), stop));
+        let closing = publishing_grace(&parts.chain) + STOP_TIMEOUT;
+        self.tasks
+            .open("conductor", closing, |stop| run_operator(parts, Arc::clone(&self.node.overview), stop));
         // Stopped first, while the conductor can still finish its slot.
         if let Some(election) = election {
             self.tasks.open("standby", election.closing() + STOP_TIMEOUT, |stop| election.run(stop).map(Ok));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use beacon::{BeaconError, Call, PayloadFacts};
+use beacon::{BeaconError, Call};
 use duty::collector::SignatureId;
 use duty::runner::{Signable, SignedDutyMessage, Submission, VersionedAggregate};
 use duty::{Input, SubmitError};
@@ -11,8 +11,7 @@ use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
 use types::{BeaconRole, Slot};
 
 use crate::batching::submissions::Refused;
-use crate::committee::blocks::publish::{publish_block, publish_payload};
-use crate::committee::blocks::record::record_signed_block;
+use crate::committee::resubmit::submit_within_slot;
 use crate::committee::{Context, DutyRun, EffectExecutor};
 use crate::ledger::scope::DutyScope;
 
@@ -25,7 +24,7 @@ pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 impl EffectExecutor {
     /// Submits a duty's signed block, execution payload or other result (such as aggregates or an exit) to
     /// the beacon nodes in the background, and sends their response to the runner.
-    pub(crate) fn submit(&self, run: &DutyRun, submission: Submission) {
+    pub(crate) fn submit(&self, run: &mut DutyRun, submission: Submission) {
         let DutyRun { id, scope, .. } = *run;
         let now = Some(self.context.micros_into_slot(id.slot));
         let note_start = |signed: &SignatureId| {
@@ -37,46 +36,44 @@ impl EffectExecutor {
             Submission::Objects(objects) => objects.iter().for_each(|object| note_start(&object.id)),
         }
         self.context.guards.watch.record_block(&submission, self.context.clock.epoch_of(id.slot));
-        let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
-        tokio::spawn(async move {
-            for (ids, result) in submit(&context, scope, submission).await {
-                mailbox.send_input(id, Input::Submitted { ids, result }).await;
+        match submission {
+            Submission::Block { id, proposal, decided } => {
+                run.payload_sender = Some(self.publish_block(run, id, proposal, decided));
             }
-        });
+            Submission::Envelope { id, contents } => {
+                // The runner submits the block first, and the block's task lives as long as the sender.
+                let _is_sent = run.payload_sender.take().map(|sender| sender.send((id, contents)));
+            }
+            Submission::Objects(objects) => {
+                let context = Arc::clone(&self.context);
+                let mailbox = self.mailbox.clone();
+                tokio::spawn(async move {
+                    for (ids, result) in submit(&context, scope, objects).await {
+                        mailbox.send_input(id, Input::Submitted { ids, result }).await;
+                    }
+                });
+            }
+        }
     }
 }
 
-/// Sends a signed block, an execution payload, or other signed objects of one kind to the beacon nodes.
-/// Returns the result for each object.
+/// Sends signed objects of one kind to the beacon nodes. Returns the result for each object.
 pub(crate) async fn submit(
     context: &Context,
     scope: DutyScope,
-    submission: Submission,
+    objects: Vec<SignedDutyMessage>,
 ) -> Vec<SubmitResult<SignatureId>> {
     let note = |id: SignatureId, error: &str| {
         context.record_beacon_error(DutyScope { validator: Some(id.validator), ..scope }, error);
     };
-    let (ids, result) = match submission {
-        Submission::Block { id, proposal, decided } => {
-            let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
-            context.ledger.update_records(scope, |record| record_signed_block(record, root, facts));
-            (vec![id], publish_block(context, (scope.slot, id.validator), root, &proposal).await)
-        }
-        Submission::Envelope { id, contents } => {
-            (vec![id], publish_payload(context, scope.slot, &contents).await)
-        }
-        Submission::Objects(objects) => {
-            let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
-            let result = submit_objects(context, scope.slot, objects).await;
-            // None of our beacon nodes has an MEV relay, but count the registration as submitted. Other
-            // operators' beacon nodes may have one, and the registration is kept in case ours gets one later.
-            if result.as_ref().is_err_and(BeaconError::is_without_relay) {
-                ids.iter().for_each(|id| note(*id, NO_RELAY));
-                return vec![(ids, Ok(()))];
-            }
-            (ids, result)
-        }
-    };
+    let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
+    let result = submit_objects(context, scope.slot, objects).await;
+    // None of our beacon nodes has an MEV relay, but count the registration as submitted. Other operators'
+    // beacon nodes may have one, and the registration is kept in case ours gets one later.
+    if result.as_ref().is_err_and(BeaconError::is_without_relay) {
+        ids.iter().for_each(|id| note(*id, NO_RELAY));
+        return vec![(ids, Ok(()))];
+    }
     group_ids_by_result(ids, result, note)
 }
 
@@ -135,23 +132,34 @@ async fn submit_objects(
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
-        return context.aggregates.submit(fork, aggregates).await;
+        let send = |some| context.aggregates.submit(fork, some);
+        return submit_within_slot(&context.clock, slot, &aggregates, send).await;
     }
     if !registrations.is_empty() {
         return context.registering.submit(fork, registrations).await;
     }
     if !payload_attestations.is_empty() {
-        return Ok(context.beacon.submit_payload_attestations(&payload_attestations).await?.refused);
+        let beacon = &context.beacon;
+        let send = |some: Vec<_>| async move {
+            beacon.submit_payload_attestations(&some).await.map(|done| done.refused)
+        };
+        return submit_within_slot(&context.clock, slot, &payload_attestations, send).await;
     }
     if !preferences.is_empty() {
-        let done = context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);
+        let beacon = &context.beacon;
+        let send = |some: Vec<_>| async move {
+            beacon.submit_proposer_preferences(&some).await.map(|done| done.refused)
+        };
+        // `slot` is the proposal's. After the current one, the scheduler's reminders take over.
+        let done = submit_within_slot(&context.clock, context.clock.slot(), &preferences, send).await;
         if !done.as_ref().is_ok_and(|refused| refused.is_empty()) {
             context.preferences.mark_for_resubmission();
         }
         return done;
     }
     if !contributions.is_empty() {
-        return context.contributions.submit(fork, contributions).await;
+        let send = |some| context.contributions.submit(fork, some);
+        return submit_within_slot(&context.clock, slot, &contributions, send).await;
     }
     Ok(Refused::new())
 }

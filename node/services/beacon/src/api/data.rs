@@ -1,11 +1,10 @@
-//! Attestation data: one fetch per slot and process ([`crate::ask::cache`]), however many committees ask.
+//! Attestation data. Each call asks the beacon nodes: `operator` shares a slot's answer among its committees.
 
-use crate::ask::cache::DataAnswer;
 use crate::ask::hold::Hold;
 use crate::ask::panel::Panel;
 use crate::belief::question::{Basis, Question, SlotTimes};
 use crate::http::call::Call;
-use crate::http::error::{BeaconError, CallError, Result};
+use crate::http::error::{BeaconError, CallError, NodeName, Result};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
@@ -22,29 +21,34 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use types::beacon::AttestationData;
-use types::rules::BeaconSpec;
-use types::{BeaconFork, CommitteeIndex, Epoch, Slot};
+use types::rules::{BeaconSpec, Timetable};
+use types::{CommitteeIndex, Epoch, Slot};
+
+/// Attestation data and its beacon node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DataAnswer {
+    /// The data.
+    pub data: AttestationData,
+    /// Source beacon node.
+    pub node: NodeName,
+}
 
 impl BeaconNodes {
-    /// Returns a slot's attestation data, fetched once for all callers. `index` is 0 from Electra on; in a
-    /// Gloas response it says whether the head's payload is present. All usable, non-optimistic beacon nodes
-    /// are asked concurrently. But if `head_source`, whose event started the duty, has the slot's block,
-    /// nodes without it are asked later (`hold`). `belief` picks the response and the wait.
+    /// Fetches a slot's attestation data. `index` is 0 from Electra on; in a Gloas response it says whether
+    /// the head's payload is present. All usable, non-optimistic beacon nodes are asked concurrently. But if
+    /// `head_source`, whose event started the duty, has the slot's block, nodes without it are asked later
+    /// (`hold`). `belief` picks the response and the wait.
     ///
     /// # Errors
-    /// See [`BeaconError`]; all callers of one fetch share it. An attempt with [`CallError::Outvoted`] means
-    /// too few nodes agree on the checkpoints.
+    /// See [`BeaconError`]. An attempt with [`CallError::Outvoted`] means too few nodes agree on the
+    /// checkpoints.
     pub async fn attestation_data(
         &self,
         slot: Slot,
         index: CommitteeIndex,
         head_source: Option<NodeId>,
     ) -> Result<DataAnswer> {
-        let fetch = || {
-            let fetcher = self.fetcher(slot, index, head_source);
-            async move { fetcher?.fetch().await }
-        };
-        self.data_cache().get((slot, index), fetch).await
+        Box::pin(self.fetcher(slot, index, head_source)?.fetch()).await
     }
 
     fn fetcher(&self, slot: Slot, index: CommitteeIndex, head_source: Option<NodeId>) -> Result<Fetcher> {
@@ -53,8 +57,9 @@ impl BeaconNodes {
         let asked = DataRequest { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas: fork.is_gloas() };
         let spec = self.spec(call)?;
         let length = Duration::from_secs(spec.seconds_per_slot);
+        let aggregates_due = Timetable::new(length).aggregates_due(fork);
         let elapsed = time_into_slot(&spec, slot);
-        let times = SlotTimes { length, elapsed, aggregates_due: aggregate_deadline(length, fork) };
+        let times = SlotTimes { length, elapsed, aggregates_due };
         let members = self.members();
         let question = |belief| Question::attestation(belief, slot, self.budgets().choice, times);
         let panel = self.panel(call, None, question)?;
@@ -75,13 +80,13 @@ impl BeaconNodes {
             let held = if sole.is_some() { budgets.data.hedge_delay } else { budgets.choice };
             return Ok(Hold::new(slot, if source.is_some() { now + held } else { now }, sole));
         }
-        // Keep a quarter of the budget to fetch.
-        let longest = (budgets.data.total / 4).saturating_mul(3);
+        let times = Timetable::new(Duration::from_secs(spec.seconds_per_slot));
+        let longest = times.target_wait();
         if heads.iter().filter(|head| **head < slot).count() < agreement {
             return Ok(Hold::for_target(slot, now + longest));
         }
         // Nodes without the block can agree on the previous one, which beats attesting late.
-        let due = attestation_deadline(Duration::from_secs(spec.seconds_per_slot), self.fork_of(call, slot)?);
+        let due = times.votes_due(self.fork_of(call, slot)?);
         Ok(Hold::new(
             slot,
             now + due.saturating_sub(time_into_slot(&spec, slot)).min(longest).max(budgets.choice),
@@ -94,16 +99,6 @@ impl BeaconNodes {
 fn time_into_slot(spec: &BeaconSpec, slot: Slot) -> Duration {
     let start = spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
     Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start))
-}
-
-/// How far into a slot of this length attestations are due.
-fn attestation_deadline(slot: Duration, fork: BeaconFork) -> Duration {
-    slot / if fork.is_gloas() { 4 } else { 3 }
-}
-
-/// The same for aggregates.
-fn aggregate_deadline(slot: Duration, fork: BeaconFork) -> Duration {
-    attestation_deadline(slot, fork).saturating_mul(2)
 }
 
 /// Request parameters.
@@ -122,7 +117,7 @@ impl DataRequest {
     }
 }
 
-/// A shared fetch of attestation data. It goes on if its first caller is cancelled.
+/// One fetch of attestation data.
 struct Fetcher {
     panel: Panel,
     members: Arc<Members>,
@@ -211,17 +206,6 @@ mod tests {
 
     const JSON: &[u8] = include_bytes!("../../tests/answers/attestation_data.json");
     const SSZ: &[u8] = test_support::beacon_node::DATA_SSZ;
-
-    #[test]
-    fn the_deadlines_are_the_forks() {
-        let network = test_support::rules::mainnet();
-        for fork in [BeaconFork::Fulu, BeaconFork::Gloas] {
-            let due = attestation_deadline(Duration::from_millis(network.slot_millis()), fork);
-            assert_eq!(due, Duration::from_millis(network.votes_due_millis(fork)));
-            let due = aggregate_deadline(Duration::from_millis(network.slot_millis()), fork);
-            assert_eq!(due, Duration::from_millis(network.aggregates_due_millis(fork)));
-        }
-    }
 
     #[test]
     fn recorded_json_and_ssz_are_the_same_data() {

@@ -2,29 +2,23 @@
 //! builder signs.
 //!
 //! If the beacon node built the payload locally, its response includes the payload and blobs. The proposer
-//! must then publish them, and any beacon node accepts them. The endpoint has had two forms
-//! (beacon-APIs#630); the older one is the fallback.
+//! must then publish them, and any beacon node accepts them.
 
 use crate::api::blocks::BlockRequest;
-use crate::ask::broadcast::Outgoing;
 use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
 use crate::http::json::{encode, read_ssz};
 use crate::http::{Encoding, Reply, Request};
 use crate::node::supervise::Query;
-use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use std::sync::Arc;
 use types::beacon::block::contents::BeaconBlock;
-use types::beacon::gloas::proposal::{
-    BlockContentsGloas, GloasProposalData, OwnPayload, SignedEnvelopeContents,
-};
+use types::beacon::gloas::proposal::{BlockContentsGloas, GloasProposalData, OwnPayload};
 use types::beacon::{AnyProposedBlock, ProposedBlock};
 use types::preset::{ByPreset, Preset};
-use types::{BeaconFork, Decode, Encode, Mainnet, Minimal, PresetName, Root};
+use types::{BeaconFork, Decode, Mainnet, Minimal, PresetName, Root};
 
-/// Builds both request forms.
+/// Builds the request for a block.
 pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Query> {
     let BlockRequest { slot, graffiti, boost, .. } = *wanted;
     let reveal = wanted.randao_query();
@@ -34,10 +28,8 @@ pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Query> {
         slot.0,
         Root::from(graffiti)
     );
-    let before = Request::get(format!("{path}&builder_boost_factor={boost}"));
     let request = Request::post(path, encode(Call::ProduceBlock, &config)?);
-    let version = BeaconFork::Gloas.name();
-    Ok(Query::with_fallback(request.prefer_ssz().version(version), before.prefer_ssz()))
+    Ok(request.prefer_ssz().version(BeaconFork::Gloas.name()).into())
 }
 
 /// The JSON response.
@@ -111,33 +103,4 @@ fn decode<T: Decode + for<'a> Deserialize<'a>>(reply: &Reply, json: Option<&str>
         Some(json) => serde_json::from_str(json).map_err(CallError::malformed),
         None => read_ssz(reply),
     }
-}
-
-impl BeaconNodes {
-    /// Whether any beacon node has the block's payload.
-    pub async fn has_payload(&self, block: Root) -> bool {
-        let path = format!("/eth/v1/beacon/execution_payload_envelopes/{block}");
-        self.read(Call::Payload, Request::get(path).prefer_ssz(), |_| Ok(())).await.is_ok()
-    }
-
-    /// Publishes the payload and blobs of our block through every beacon node. Publish the block first: they
-    /// need it. Returns once one node accepts the payload.
-    ///
-    /// # Errors
-    /// See [`BeaconError`](crate::BeaconError); no node took it.
-    pub async fn publish_payload(&self, payload: SignedEnvelopeContents) -> Result<()> {
-        let path = "/eth/v1/beacon/execution_payload_envelopes";
-        let request = Request::post_ssz(path.into(), payload.as_ssz_bytes().into());
-        let payload = Arc::new(payload);
-        let in_json = move || {
-            let body = serde_json::to_vec(payload.as_ref()).ok()?;
-            Some(with_blobs(Request::post(path.into(), body.into())))
-        };
-        let sending = Outgoing::with_json_fallback(with_blobs(request), Box::new(in_json));
-        self.submit(Call::PublishPayload, sending).await.map(|_| ())
-    }
-}
-
-fn with_blobs(request: Request) -> Request {
-    request.version(BeaconFork::Gloas.name()).blobs_included()
 }

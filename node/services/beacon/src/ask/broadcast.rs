@@ -3,7 +3,8 @@
 //! Each node has its own task, so the others still get the submission after the first has accepted; none
 //! outlives the call's budget. A broken connection or a gateway error is retried within the budget (resending
 //! is safe: a node returns 200 or reports the duplicate). If no node accepts the whole batch, an item counts
-//! as refused only if every node that looked at the items refused it.
+//! as refused only if every node that looked at the items refused it. Blocks and payloads take another way:
+//! `publication`.
 
 use crate::ask::parts::Batch;
 use crate::http::Request;
@@ -30,20 +31,17 @@ pub struct Submission {
     pub refused: Vec<ItemFailure>,
 }
 
-/// Re-encodes a request as JSON, for a beacon node that rejects SSZ; `None` if that fails.
-pub(crate) type JsonFallback = Box<dyn Fn() -> Option<Request> + Send + Sync>;
-
 /// Data to send.
 pub(crate) enum Outgoing {
-    /// A request, with an optional JSON fallback in case a node rejects its encoding.
-    One(Request, Option<JsonFallback>),
+    /// A request.
+    One(Request),
     /// Items that can be sent in parts.
     Many(Batch),
 }
 
 impl From<Request> for Outgoing {
     fn from(request: Request) -> Self {
-        Self::One(request, None)
+        Self::One(request)
     }
 }
 
@@ -54,10 +52,6 @@ impl From<Batch> for Outgoing {
 }
 
 impl Outgoing {
-    pub fn with_json_fallback(request: Request, in_json: JsonFallback) -> Self {
-        Self::One(request, Some(in_json))
-    }
-
     async fn send(
         &self,
         node: &Node,
@@ -68,13 +62,7 @@ impl Outgoing {
         let send = |request: Request| async move { submit(node, call, &request, budget, deadline).await };
         match self {
             Self::Many(batch) => batch.send_all(call, send).await,
-            Self::One(request, in_json) => match send(request.clone()).await {
-                Err(error) if error.is_unsupported_encoding() => {
-                    let another = in_json.as_ref().and_then(|encode| encode());
-                    send(another.ok_or(error)?).await
-                }
-                outcome => outcome,
-            },
+            Self::One(request) => send(request.clone()).await,
         }
     }
 }
@@ -145,14 +133,7 @@ async fn submit(
 ) -> Result<(), CallError> {
     let mut failures = 0_u32;
     loop {
-        let error = match node.ask(call, request, deadline, |reply| Ok(reply.merely_accepted)).await {
-            Ok(false) => return Ok(()),
-            Ok(true) => {
-                tracing::warn!(node = %node.name, %call, "the beacon node broadcast the submission but did not import it (HTTP 202)");
-                return Ok(());
-            }
-            Err(error) => error,
-        };
+        let Err(error) = node.ask(call, request, deadline, |_| Ok(())).await else { return Ok(()) };
         // The caller retries relay failures, after a delay.
         let is_hiccup =
             error.is_gateway_error() && failures < MAX_GATEWAY_RETRIES && call != Call::RegisterValidators;

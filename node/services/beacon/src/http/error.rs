@@ -153,7 +153,7 @@ pub enum CallError {
     /// The connection broke during the request or response.
     #[error("connection lost ({0})")]
     Broken(String),
-    /// An error status: the node's fault (5xx), or the request's (4xx).
+    /// An error status: the node's fault (5xx), or the request's (4xx). Also 202 for a block or payload.
     #[error("HTTP {status}: {message}")]
     Status {
         /// HTTP status code.
@@ -455,7 +455,8 @@ impl BeaconError {
         self.failures().any(|error| {
             error.is_final() && !(call.is_itemwise() && error.is_rejected_unread())
                 || matches!(error, CallError::Malformed(_))
-                || call.is_refused_with_any_status() && matches!(error, CallError::Status { status: 500, .. })
+                || call.is_refused_with_any_status()
+                    && matches!(error, CallError::Status { status: 202 | 500, .. })
         })
     }
 
@@ -507,7 +508,9 @@ impl BeaconError {
 pub struct NodeName(std::sync::Arc<str>);
 
 impl NodeName {
-    pub(crate) fn of(url: &url::Url) -> Self {
+    /// The name of the node at `url`.
+    #[must_use]
+    pub fn of(url: &url::Url) -> Self {
         Self(common::SafeUrl::from(url.clone()).to_string().into())
     }
 

@@ -291,7 +291,7 @@ async fn a_full_block_goes_out_in_ssz_with_its_blobs_to_every_node() {
     }
     let nodes = connect(&[&a, &b]).await;
     let proposal = with_a_blob();
-    nodes.publish_block(&proposal).await.unwrap();
+    publish(&nodes, &proposal).await.unwrap();
     for node in [&a, &b] {
         let seen = &node.wait_for(PATH_PUBLISH, 1).await[0];
         assert_eq!(seen.body, proposal.as_ssz_bytes());
@@ -308,7 +308,7 @@ async fn a_node_that_does_not_take_ssz_gets_json() {
     node.then(PATH_PUBLISH_BLINDED, [unsupported.clone(), Answer::Json(200, String::new())]);
     let nodes = connect(&[&node]).await;
     let proposal = blinded();
-    nodes.publish_block(&proposal).await.unwrap();
+    publish(&nodes, &proposal).await.unwrap();
     let seen = node.seen(PATH_PUBLISH_BLINDED);
     assert_eq!(seen.len(), 2);
     assert_eq!(seen[1].headers["content-type"], "application/json");
@@ -319,7 +319,7 @@ async fn a_node_that_does_not_take_ssz_gets_json() {
     assert_eq!(sent["signature"], format!("0x{}", "09".repeat(96)));
 
     node.on(PATH_PUBLISH_BLINDED, unsupported);
-    let BeaconError::AllFailed { attempts, .. } = nodes.publish_block(&proposal).await.unwrap_err() else {
+    let BeaconError::AllFailed { attempts, .. } = publish(&nodes, &proposal).await.unwrap_err() else {
         panic!("refused twice")
     };
     assert!(matches!(attempts[0].1, CallError::Status { status: 415, .. }));
@@ -334,7 +334,7 @@ async fn a_block_that_was_passed_on_counts_and_a_refused_one_does_not() {
         [Answer::Json(202, String::new()), Answer::Json(400, r#"{"code":400,"message":"bad block"}"#.into())],
     );
     let nodes = connect(&[&node]).await;
-    nodes.publish_block(&blinded()).await.unwrap();
-    let error = nodes.publish_block(&blinded()).await.unwrap_err().to_string();
+    publish(&nodes, &blinded()).await.unwrap();
+    let error = publish(&nodes, &blinded()).await.unwrap_err().to_string();
     assert!(error.contains("publish_block") && error.contains("bad block"), "{error}");
 }

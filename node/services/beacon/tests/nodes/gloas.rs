@@ -12,20 +12,20 @@ use types::{
     SignatureBytes, Slot, TreeHash, ValidatorIndex,
 };
 
-const PATH_BLOCK: &str = "/eth/v4/validator/blocks/17";
-const PATH_ENVELOPES: &str = "/eth/v1/beacon/execution_payload_envelopes";
+pub const PATH_BLOCK: &str = "/eth/v4/validator/blocks/17";
+pub const PATH_ENVELOPES: &str = "/eth/v1/beacon/execution_payload_envelopes";
 const PATH_OBSERVATION: &str = "/eth/v1/validator/payload_attestation_data";
 const PATH_VOTES: &str = "/eth/v1/beacon/pool/payload_attestations";
 const PATH_PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 
 /// A block with its payload, as the beacon node built it, and another one without.
-const BLOCK_SSZ: &[u8] = include_bytes!("../answers/block_gloas.ssz");
-const BLOCK_JSON: &str = include_str!("../answers/block_gloas.json");
+pub const BLOCK_SSZ: &[u8] = include_bytes!("../answers/block_gloas.ssz");
+pub const BLOCK_JSON: &str = include_str!("../answers/block_gloas.json");
 const BARE_SSZ: &[u8] = include_bytes!("../answers/block_gloas_bare.ssz");
 const OBSERVATION_JSON: &str = include_str!("../answers/payload_attestation_data.json");
 const OBSERVATION_SSZ: &[u8] = include_bytes!("../answers/payload_attestation_data.ssz");
 
-const WITH_PAYLOAD: &[(&str, &str)] =
+pub const WITH_PAYLOAD: &[(&str, &str)] =
     &[("eth-consensus-version", "gloas"), ("eth-execution-payload-included", "true")];
 const BARE: &[(&str, &str)] = &[
     ("eth-consensus-version", "gloas"),
@@ -41,14 +41,14 @@ fn randao() -> SignatureBytes {
 }
 
 /// The nodes of a chain that is in Gloas from epoch 1 on.
-async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
+pub async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
     for node in nodes {
         node.on(PATH_SPEC, changed(SPEC, "GLOAS_FORK_EPOCH", "1"));
     }
     BeaconNodes::connect(&settings(nodes), ANYTHING).await.unwrap().0
 }
 
-async fn produce(nodes: &BeaconNodes) -> Result<ProducedBlock, BeaconError> {
+pub async fn produce(nodes: &BeaconNodes) -> Result<ProducedBlock, BeaconError> {
     nodes.produce_block(&BlockRequest { graffiti: [7; 32], ..BlockRequest::new(Slot(17), randao()) }).await
 }
 
@@ -103,22 +103,6 @@ async fn the_payload_says_whom_a_self_built_block_pays_whatever_its_bid_names() 
         None,
         "the block alone does not say"
     );
-}
-
-#[tokio::test]
-async fn a_node_with_the_older_draft_is_asked_in_its_form() {
-    for status in [400, 404, 405, 501] {
-        let node = FakeNode::start().await;
-        let unknown = Answer::Json(status, r#"{"code":404,"message":"Route not found"}"#.into());
-        node.then(PATH_BLOCK, [unknown, Answer::SszWith(BLOCK_SSZ.to_vec(), WITH_PAYLOAD)]);
-        produce(&connect(&[&node]).await).await.unwrap();
-        let seen = node.seen(PATH_BLOCK);
-        assert_eq!(seen.len(), 2);
-        assert!(
-            seen[1].body.is_empty()
-                && seen[1].query.ends_with("&include_payload=true&builder_boost_factor=100")
-        );
-    }
 }
 
 #[tokio::test]
@@ -179,49 +163,14 @@ async fn the_builder_of_a_bid_is_named_again_with_its_block_and_with_no_other() 
     );
     let signed = |proposal: AnyProposedBlock| proposal.sign(SignatureBytes([9; 96]));
     let ours = signed(produced.proposal);
-    nodes.publish_block(&ours).await.unwrap();
+    publish(&nodes, &ours).await.unwrap();
     node.on(PATH_BLOCK, Answer::SszWith(BLOCK_SSZ.to_vec(), WITH_PAYLOAD));
-    nodes.publish_block(&signed(produce(&nodes).await.unwrap().proposal)).await.unwrap();
+    publish(&nodes, &signed(produce(&nodes).await.unwrap().proposal)).await.unwrap();
     let seen = node.seen(PATH_PUBLISH);
     assert_eq!(seen[0].headers["eth-builder-url"], "https://builder.example");
     assert_eq!(seen[0].headers["eth-consensus-version"], "gloas");
     assert_eq!(seen[0].body, ours.as_ssz_bytes());
     assert!(!seen[1].headers.contains_key("eth-builder-url"));
-}
-
-#[tokio::test]
-async fn a_payload_goes_to_every_node_with_its_blobs() {
-    let (a, b) = (FakeNode::start().await, FakeNode::start().await);
-    a.then(PATH_ENVELOPES, [Answer::Json(415, "{}".into()), ok()]);
-    b.on(PATH_ENVELOPES, ok());
-    a.on(PATH_BLOCK, Answer::SszWith(BLOCK_SSZ.to_vec(), WITH_PAYLOAD));
-    let nodes = connect(&[&a, &b]).await;
-    let payload = produce(&nodes).await.unwrap().payload.unwrap().sign(SignatureBytes([9; 96]));
-    nodes.publish_payload(payload.clone()).await.unwrap();
-    let (in_json, in_ssz) =
-        (&a.wait_for(PATH_ENVELOPES, 2).await[1], &b.wait_for(PATH_ENVELOPES, 1).await[0]);
-    assert_eq!(in_ssz.body, payload.as_ssz_bytes());
-    for seen in [in_json, in_ssz] {
-        assert_eq!(seen.headers["eth-blob-data-included"], "true");
-        assert_eq!(seen.headers["eth-execution-payload-blinded"], "false");
-        assert_eq!(seen.headers["eth-consensus-version"], "gloas");
-        assert_eq!(seen.headers["accept"], "application/json");
-    }
-    let body: serde_json::Value = serde_json::from_slice(&in_json.body).unwrap();
-    let recorded: serde_json::Value = serde_json::from_str(BLOCK_JSON).unwrap();
-    let lower = |value: &serde_json::Value| value.to_string().to_lowercase();
-    let sent = &body["signed_execution_payload_envelope"]["message"];
-    assert_eq!(lower(sent), lower(&recorded["data"]["execution_payload_envelope"]));
-}
-
-#[tokio::test]
-async fn whether_a_payload_is_there_is_asked_by_the_root_of_its_block() {
-    let node = FakeNode::start().await;
-    let nodes = connect(&[&node]).await;
-    let block = Root::repeat_byte(7);
-    assert!(!nodes.has_payload(block).await);
-    node.on(&format!("{PATH_ENVELOPES}/{block}"), Answer::Ssz(vec![1]));
-    assert!(nodes.has_payload(block).await);
 }
 
 /// A slot without a block: votes are for the head of an earlier one, and say whether its payload is there.

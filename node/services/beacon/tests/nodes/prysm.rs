@@ -226,9 +226,9 @@ async fn its_block_goes_back_to_it_as_it_took_it() {
     let signature = types::SignatureBytes(signed[4..100].try_into().unwrap());
     let blinded = AnyProposedBlock::of_ssz(PresetName::Mainnet, BeaconFork::Fulu, true, &signed[100..]);
     let (full, blinded) = (full.sign(signature), blinded.unwrap().sign(signature));
-    replay("publish-block", async |nodes, _| nodes.publish_block(&full).await).await.unwrap();
+    replay("publish-block", async |nodes, _| publish(nodes, &full).await).await.unwrap();
     replay("publish-blinded-block-no-relay", async |nodes, _| {
-        nodes.publish_block(&blinded).await.unwrap_err();
+        publish(nodes, &blinded).await.unwrap_err();
         assert!(nodes.status().is_ready());
     })
     .await;

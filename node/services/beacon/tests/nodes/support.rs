@@ -1,10 +1,11 @@
 //! Recorded answers for the mock beacon node, and the crate's settings for tests.
 
-use beacon::{BeaconNodes, Budgets, Expectations, Settings};
+use beacon::{BeaconError, BeaconNodes, Budgets, Expectations, PublicationTimes, Settings};
 use std::time::Duration;
 pub use test_support::beacon_node::*;
 pub use test_support::http::silent_port;
 pub use test_support::until;
+use types::beacon::AnySignedProposal;
 
 pub const ATTESTER_DUTIES: &str = include_str!("../answers/attester_duties.json");
 pub const SYNC_DUTIES: &str = include_str!("../answers/sync_duties.json");
@@ -93,4 +94,19 @@ pub async fn next_report(node: &FakeNode) {
 /// An error in the form of the API.
 pub fn refusal(status: u16, message: &str) -> Answer {
     Answer::Json(status, serde_json::json!({ "code": status, "message": message }).to_string())
+}
+
+/// A publication that ends before its first pause does, so that each request is made once.
+pub const ONCE: PublicationTimes = PublicationTimes {
+    last_call: Duration::from_secs(60),
+    due: Duration::ZERO,
+    end: Duration::ZERO,
+    retry: Duration::from_secs(60),
+    patience: Duration::from_secs(60),
+    stall: Duration::from_millis(1),
+};
+
+/// Sends a block [`ONCE`] to each node.
+pub async fn publish(nodes: &BeaconNodes, block: &AnySignedProposal) -> Result<(), BeaconError> {
+    nodes.publish_block(block, ONCE).0.wait().await
 }

@@ -3,7 +3,7 @@
 
 use beacon::{Validator, ValidatorStatus};
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage, Submission};
+use duty::runner::{Signable, SignedDutyMessage};
 use registry::{BlockRef, ExitRequest};
 use types::beacon::VoluntaryExit;
 
@@ -194,7 +194,7 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
         signature: types::SignatureBytes([1; 96]),
     };
     let (answers, ()) =
-        tokio::join!(biased; submit(&world.context, scope, Submission::Objects(vec![exit])), meanwhile);
+        tokio::join!(biased; submit(&world.context, scope, vec![exit]), meanwhile);
     answers[0].1.is_ok()
 }
 

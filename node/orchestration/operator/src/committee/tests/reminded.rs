@@ -1,7 +1,7 @@
 //! What a beacon node may miss or forget is told again.
 
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage, Submission};
+use duty::runner::{Signable, SignedDutyMessage};
 use test_support::beacon_node::Answer;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences, SignedProposerPreferences};
 use types::{Address, SignatureBytes};
@@ -48,7 +48,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     };
     let duty = ValidatorDuty::without_committee(BeaconRole::ProposerPreferences, public(50), VALIDATOR, slot);
     world.context.ledger.schedule(Epoch(0), id(), &[duty]);
-    assert!(submit(&world.context, scope, Submission::Objects(vec![signed])).await[0].1.is_err());
+    assert!(submit(&world.context, scope, vec![signed]).await[0].1.is_err());
 
     node.on(PREFERENCES, Answer::ok(""));
     let refused = node.seen(PREFERENCES).len();
