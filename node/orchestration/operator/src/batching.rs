@@ -1,7 +1,8 @@
-//! Generic helpers that combine concurrent requests into batches, or let them share one response. They
-//! contain no duty logic.
+//! Generic helpers that combine concurrent requests into batches, let them share one response, or repeat
+//! them. They contain no duty logic.
 
 pub(crate) mod batcher;
+pub(crate) mod retry;
 pub(crate) mod single_flight;
 pub(crate) mod slot_batcher;
 pub(crate) mod submissions;

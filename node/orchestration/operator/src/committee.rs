@@ -22,7 +22,7 @@
 //! | | `signing/signer/attestations.rs` | Applies safety checks and slashing protection, and signs. |
 //! | 7 | `messages/broadcast.rs` | Publishes the partial signatures. |
 //! | 8 ↩ | `signing/recombine.rs` | Recombines a quorum of them, and verifies the result (`recombiner.rs`). |
-//! | 9 ↩ | `attestations/submit.rs` | Submits the attestations to the beacon nodes. |
+//! | 9 ↩ | `attestations/submit.rs` | Submits the attestations, and again (`resubmit.rs`). |
 //! | 10 | `duties/outcomes.rs` | Records each validator's outcome. `duties/lifecycle.rs` removes the run. |
 //!
 //! Steps 4, 6, 8 and 9 are batched with other committees (`attestations/batches.rs`). The other operators'
@@ -42,6 +42,7 @@ pub(crate) mod effects;
 pub(crate) mod gas_limit;
 pub(crate) mod mailbox;
 pub(crate) mod messages;
+pub(crate) mod resubmit;
 pub(crate) mod routes;
 pub(crate) mod signing;
 pub(crate) mod submit;

@@ -215,6 +215,7 @@ impl DutyScheduler {
 
     /// Prepares and starts all duties of `slot`.
     async fn run_slot(&mut self, slot: Slot) {
+        self.wait_for_first_duties(slot).await;
         // Read before planning: duties that arrive in between must not be taken for planned.
         let had_ptc_duties = self.duty_cache.knows_ptc_duties(self.epoch_of(slot));
         let prepared = self.prepare_slot_duties(slot).await;
@@ -379,7 +380,8 @@ impl DutyScheduler {
             let mailbox = self.routes.get_or_spawn(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
-                staggered_start::begin_duties(&mailbox, begin, self.context.clock.slot_millis()).await;
+                staggered_start::begin_duties(&mailbox, begin, self.context.clock.times().stagger_pause())
+                    .await;
             }
             prepared.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
         }
@@ -584,11 +586,11 @@ impl DutyScheduler {
         mut prepared: Vec<PreparedCommitteeDuty>,
         start: StartTrigger,
     ) {
-        let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
+        let precedence = &self.context.precedence;
         prepared.sort_by_key(|duty| duty.rank);
         let established = prepared.iter().filter(|duty| duty.rank == PriorityTier::Established);
         let committees = established.map(|duty| duty.id.message_id.committee_id()).collect();
-        precedence.mark_attesting(slot, committees, network.slot_millis());
+        precedence.mark_attesting(slot, committees, self.context.clock.times().low_priority_wait());
         for PreparedCommitteeDuty { mailbox, id, rank } in prepared {
             if rank != PriorityTier::Established {
                 precedence.yield_to_attestations().await;

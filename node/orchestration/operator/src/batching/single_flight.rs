@@ -61,6 +61,13 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         answer
     }
 
+    /// Returns the response for `key`, if one has arrived.
+    pub(crate) fn cached(&self, key: &K) -> Option<V> {
+        let kept = self.0.lock();
+        let (.., cell) = kept.iter().rfind(|(known, ..)| known == key)?;
+        cell.get()?.clone().ok()
+    }
+
     /// Returns the `OnceCell` in which all callers with this key receive the result. Creates a new cell if
     /// there is none, or if the cached request was made before `since`.
     fn result_cell(&self, key: K, since: Option<Instant>) -> SharedResult<V, E> {

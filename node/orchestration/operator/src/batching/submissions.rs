@@ -15,9 +15,6 @@ use types::BeaconFork;
 use super::slot_batcher::PendingRequest;
 use super::{QUEUE_CAPACITY, collect_batch};
 
-/// How many times [`with_retries`] repeats a failed request.
-const RETRIES: usize = 2;
-
 /// The submitted items (aggregates, contributions or registrations) that no beacon node accepted, each with
 /// its index in the submission.
 pub(crate) type Refused = Vec<ItemFailure>;
@@ -76,23 +73,6 @@ impl<T: Send + 'static> BatchSubmitter<T> {
     }
 }
 
-/// Calls `send`, and retries it up to [`RETRIES`] times after a transient error. Used for batched submissions
-/// that are not urgent, where one failed request would otherwise fail every duty in the batch.
-pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
-    retry_delay: Duration,
-    is_transient: impl Fn(&E) -> bool,
-    send: impl Fn() -> F,
-) -> Result<T, E> {
-    for _ in 0..RETRIES {
-        match send().await {
-            Err(error) if is_transient(&error) => {}
-            answer => return answer,
-        }
-        tokio::time::sleep(retry_delay).await;
-    }
-    send().await
-}
-
 /// The number of items that one caller added to a batched submission, and the channel for that caller's
 /// result.
 pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
@@ -119,16 +99,6 @@ mod tests {
 
     fn failure(index: usize) -> ItemFailure {
         ItemFailure { index, message: "no".to_owned() }
-    }
-
-    #[tokio::test]
-    async fn a_batch_outlasts_two_bad_answers_and_no_more() {
-        for (bad, expected) in [(0, (Ok(()), 1)), (2, (Ok(()), 3)), (9, (Err(()), 3))] {
-            let sent = std::cell::Cell::new(0);
-            let send =
-                || std::future::ready(if sent.replace(sent.get() + 1) < bad { Err(()) } else { Ok(()) });
-            assert_eq!((with_retries(Duration::ZERO, |()| true, send).await, sent.get()), expected);
-        }
     }
 
     #[tokio::test]

@@ -3,30 +3,29 @@
 //! They are requested when aggregation is due (two thirds into the slot before Gloas), after a bounded wait
 //! for the committee's own attestations. Aggregates are requested for the attestation data that the committee
 //! decided, or for our beacon node's data if it has not decided. Contributions use the head of the same data.
-//! Whatever the beacon nodes cannot provide is left out.
+//!
+//! A beacon node may have an aggregate a moment after it said that it has none. So what is missing is asked
+//! for again: until the slot ends if there is nothing to propose, and otherwise briefly.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use duty::Input;
 use duty::runner::{Aggregate, FetchedData};
 use futures::future::join_all;
+use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Root, Slot, TreeHash};
 
+use crate::batching::retry::Retry;
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
-use crate::committee::attestations::decided::DecidedAttestation;
+use crate::committee::attestations::decided::{DecidedAttestation, DecidedAttestations};
 use crate::committee::duties::deadlines;
 use crate::committee::{Context, DutyRun, EffectExecutor};
-
-/// Before it fetches aggregates, a duty waits at most 1/4 of a slot (3 s of 12 s) for the SSV committee's own
-/// attestations to be submitted.
-const MAX_WAIT_SLOT_DIVISOR: u64 = 4;
-/// An aggregation duty with sync committee contributions waits only 1/12 of a slot for the SSV committee's
-/// attestations, because contributions must be in time for the next slot's block.
-const MAX_SYNC_WAIT_SLOT_DIVISOR: u64 = 12;
+use crate::ledger::scope::DutyScope;
 
 /// The beacon committees and sync subcommittees for which a duty's validators aggregate in a slot.
 pub(crate) struct AggregatesToFetch {
@@ -41,28 +40,71 @@ impl EffectExecutor {
     pub(crate) fn fetch_aggregates(&self, run: &DutyRun, wanted: AggregatesToFetch) {
         let DutyRun { id, scope, .. } = *run;
         let decided = Arc::clone(&self.decided);
+        let is_decided = Arc::clone(&run.is_decided);
         self.spawn_input_task(id, |context| async move {
-            let (clock, slot) = (&context.clock, wanted.slot);
+            let clock = &context.clock;
+            let slot = wanted.slot;
             let offset = deadlines::due_offset_millis(clock.rules(), id.role(), slot);
             let due = clock.slot_start_ms(slot).saturating_add(offset);
             clock.sleep_until(due).await;
             if !wanted.committees.is_empty() {
+                let times = clock.times();
                 let has_sync = !wanted.subcommittees.is_empty();
-                let divisor = if has_sync { MAX_SYNC_WAIT_SLOT_DIVISOR } else { MAX_WAIT_SLOT_DIVISOR };
-                let deadline = due.saturating_add(clock.rules().network.slot_millis() / divisor);
-                let max_wait = Duration::from_millis(deadline.saturating_sub(unix_millis()));
+                let wait = if has_sync { times.own_votes_wait_with_sync() } else { times.own_votes_wait() };
+                let max_wait = wait.saturating_sub(Duration::from_millis(unix_millis().saturating_sub(due)));
                 // If our attestations are not submitted in time, go on without them: the aggregates then
                 // contain only other validators' attestations.
                 let _ = timeout(max_wait, decided.wait_until_finished(slot)).await;
             }
-            let note = |error: &str| context.record_beacon_error(scope, error);
-            let request = Box::pin(wanted.fetch_for_decided_vote(&context, decided.get(slot), &note));
-            Some(Input::Fetched(context.time_beacon_request(scope, request).await))
+            Some(Input::Fetched(wanted.fetch_within_slot(&context, scope, &decided, &is_decided).await))
         });
     }
 }
 
 impl AggregatesToFetch {
+    /// Fetches the aggregates and contributions, and again while some are missing. It stops once the duty
+    /// `is_decided` on another operator's.
+    pub(crate) async fn fetch_within_slot(
+        &self,
+        context: &Context,
+        scope: DutyScope,
+        votes: &DecidedAttestations,
+        is_decided: &AtomicBool,
+    ) -> Option<FetchedData> {
+        let slot = self.slot;
+        let times = context.clock.times();
+        let last_error = Mutex::new(String::new());
+        let note = |error: &str| {
+            context.record_beacon_error(scope, error);
+            error.clone_into(&mut last_error.lock());
+        };
+        let mut retry = Retry::of_read(times, context.clock.slot_start_ms(slot.next()));
+        let mut found = None;
+        loop {
+            let request = Box::pin(self.fetch_for_decided_vote(context, votes.get(slot), &note));
+            found = context.time_beacon_request(scope, request).await.or(found);
+            let missing = self.count_missing(found.as_ref());
+            if missing == 0 {
+                return found;
+            }
+            if found.is_some() {
+                retry.end_within(times.missing_aggregates_wait());
+            }
+            if is_decided.load(Ordering::Relaxed) || !retry.pause().await {
+                let error = last_error.lock().clone();
+                tracing::warn!(%slot, missing, %error, "no aggregate or contribution");
+                return found;
+            }
+        }
+    }
+
+    /// Returns how many of the wanted aggregates and contributions are not among those `found`.
+    fn count_missing(&self, found: Option<&FetchedData>) -> usize {
+        let wanted = self.committees.len().saturating_add(self.subcommittees.len());
+        let Some(FetchedData::Aggregates { aggregates, contributions }) = found else { return wanted };
+        wanted.saturating_sub(aggregates.len()).saturating_sub(contributions.len())
+    }
+
     /// Fetches aggregates for the attestation data that QBFT decided. If QBFT has not decided, or no
     /// aggregate exists for the decided data, it uses our beacon node's attestation data instead.
     pub(crate) async fn fetch_for_decided_vote(
@@ -72,17 +114,24 @@ impl AggregatesToFetch {
         note: &ErrorRecorder<'_>,
     ) -> Option<FetchedData> {
         // A duty with only sync committee contributions needs the head block root, but no attestation data.
-        if let Some(DecidedAttestation { attestation, head, ended }) = decided
+        let own = if let Some(DecidedAttestation { attestation, head, ended }) = decided
             && let Some(data) =
                 attestation.or_else(|| self.committees.is_empty().then(AttestationData::default))
-            && let Some(found) = self.fetch_for_attestation_data(context, (&data, head), ended, note).await
         {
-            return Some(found);
-        }
-        // Fall back to our beacon node's attestation data. The committee may not have decided, or may have
-        // decided on a head for which no aggregate exists.
-        let data = context.attestation_data.get_or_fetch(self.slot, None, note).await?;
-        self.fetch_for_attestation_data(context, (&data, data.beacon_block_root), None, note).await
+            let found = self.fetch_for_attestation_data(context, (&data, head), ended, note).await;
+            if found.is_some() {
+                return found;
+            }
+            // The committee may have decided on a head for which no aggregate exists. Our own data are not
+            // awaited, which would hold up the next attempt.
+            let is_other = |own: &AttestationData| {
+                own.beacon_block_root != head || attestation.is_some_and(|decided| decided != *own)
+            };
+            context.attestation_data.cached(self.slot).filter(is_other)?
+        } else {
+            context.attestation_data.get_or_fetch(self.slot, None, note).await?
+        };
+        self.fetch_for_attestation_data(context, (&own, own.beacon_block_root), None, note).await
     }
 
     /// Fetches the aggregates of the attestation `data` and the sync committee contributions for the block
@@ -104,7 +153,7 @@ impl AggregatesToFetch {
             let result = context.contribution_requests.get_fresh_or_fetch(key, since, request).await;
             result.inspect_err(|error| {
                 note(&error.to_string());
-                tracing::warn!(%slot, subcommittee, %error, "no contribution");
+                tracing::debug!(%slot, subcommittee, %error, "no contribution yet");
             })
         });
         let (aggregates, contributions) = tokio::join!(join_all(aggregates), join_all(contributions));
@@ -137,7 +186,7 @@ async fn fetch_aggregate(
         Ok(beacon::Aggregate::Electra(aggregate)) => Some((committee, Aggregate::Electra(aggregate))),
         Err(error) => {
             note(&error.to_string());
-            tracing::warn!(slot = %data.slot, %committee, %error, "no aggregate");
+            tracing::debug!(slot = %data.slot, %committee, %error, "no aggregate yet");
             None
         }
     }

@@ -1,5 +1,6 @@
 //! The services and state that all committee tasks share.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,16 +8,18 @@ use arc_swap::ArcSwap;
 use beacon::{BeaconError, BeaconNodes, Call};
 use duty::FailureReason;
 use network::{NetworkHandle, Topic};
-use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyContribution, SignedAggregate, SignedContribution, SignedValidatorRegistration};
+use types::rules::Timetable;
 use types::{CommitteeId, CommitteeIndex, PublicKeyBytes, Root, Slot, SubnetId};
 
 use crate::batching::batcher::Batcher;
+use crate::batching::retry::Retry;
 use crate::batching::single_flight::SingleFlight;
-use crate::batching::submissions::{BatchSubmitter, with_retries};
+use crate::batching::submissions::{BatchSubmitter, Refused};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::AttestationBatchers;
 use crate::committee::attestations::data::AttestationDataCache;
+use crate::committee::attestations::payload_data::PayloadAnswer;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::congestion::Congestion;
@@ -75,8 +78,8 @@ pub(crate) struct Context {
     /// Shares one aggregate request among all aggregators of a beacon committee.
     pub aggregate_requests: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
     pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
-    /// Shares one request for payload attestation data among all payload attesters of a slot.
-    pub payload_data_requests: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
+    /// Shares the requests for payload attestation data among all payload attesters of a slot.
+    pub payload_data_requests: SingleFlight<Slot, PayloadAnswer, Infallible>,
     pub exits: Arc<ExitTracker>,
     pub statuses: ValidatorStatuses,
     pub proposals: ProposalConfig,
@@ -144,23 +147,16 @@ impl Context {
     }
 }
 
-/// Aggregates and contributions are collected for 1/600 of a slot (20 ms of 12 s) before they are submitted.
-const AGGREGATE_BATCH_SLOT_DIVISOR: u64 = 600;
-
-/// Validator registrations are collected for 1/24 of a slot (0.5 s of 12 s) before they are submitted,
-/// because there can be thousands and they are not urgent.
-const REGISTRATION_BATCH_SLOT_DIVISOR: u64 = 24;
-
 /// Starts the tasks that submit aggregates, contributions and validator registrations in batches.
 pub(crate) fn start_submission_batchers(
     beacon: &BeaconNodes,
-    slot_millis: u64,
+    times: Timetable,
 ) -> (
     BatchSubmitter<SignedAggregate>,
     BatchSubmitter<SignedContribution>,
     BatchSubmitter<SignedValidatorRegistration>,
 ) {
-    let window = Duration::from_millis(slot_millis / AGGREGATE_BATCH_SLOT_DIVISOR);
+    let window = times.aggregate_batch();
     let nodes = beacon.clone();
     let aggregates = BatchSubmitter::start(Call::SubmitAggregates, window, move |fork, all: Vec<_>| {
         let nodes = nodes.clone();
@@ -171,15 +167,25 @@ pub(crate) fn start_submission_batchers(
         let nodes = nodes.clone();
         async move { nodes.submit_contributions(&all).await.map(|done| done.refused) }
     });
-    let (nodes, window) =
-        (beacon.clone(), Duration::from_millis(slot_millis / REGISTRATION_BATCH_SLOT_DIVISOR));
-    let registrations = BatchSubmitter::start(Call::RegisterValidators, window, move |_, all: Vec<_>| {
-        let nodes = nodes.clone();
-        let retry_delay = Duration::from_millis(slot_millis / 2);
-        let may_pass = |error: &BeaconError| !error.is_final() && !error.is_without_relay();
-        async move { with_retries(retry_delay, may_pass, || nodes.register_validators(&all)).await }
+    let nodes = beacon.clone();
+    let window = times.registration_batch();
+    let registrations = BatchSubmitter::start(Call::RegisterValidators, window, move |_, all| {
+        register(nodes.clone(), times, all)
     });
     (aggregates, contributions, registrations)
+}
+
+/// Submits a batch of registrations, and again for up to two slots after a failure that may pass.
+async fn register(
+    beacon: BeaconNodes,
+    times: Timetable,
+    registrations: Vec<SignedValidatorRegistration>,
+) -> Result<Refused, BeaconError> {
+    let is_final = |answer: &Result<Refused, BeaconError>| {
+        answer.as_ref().err().is_none_or(|error| error.is_final() || error.is_without_relay())
+    };
+    let retry = Retry::every(times.registration_retry_pause(), times.slot().saturating_mul(2));
+    retry.run(|| beacon.register_validators(&registrations), is_final).await
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.

@@ -2,7 +2,6 @@
 //! and others report a problem only if it persists.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use types::{CommitteeIndex, Epoch, Slot};
 
@@ -61,15 +60,7 @@ impl Overview {
     fn missing_duty_kind(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
         let active = self.statuses.attester_indices(&self.directory.load(), epoch);
-        if active.is_empty() {
-            None
-        } else if !self.duty_cache.has_attester_duty_for_each(epoch, &active) {
-            Some("attester")
-        } else if !self.duty_cache.has_proposers(epoch) {
-            Some("proposer")
-        } else {
-            (!self.duty_cache.has_sync_period(self.clock.sync_period_of(epoch))).then_some("sync committee")
-        }
+        self.duty_cache.missing_kind(epoch, self.clock.sync_period_of(epoch), &active)
     }
 
     /// Counts the blocked key shares: those whose slashing protection watermarks are too high to allow a
@@ -106,7 +97,7 @@ impl Overview {
     /// Fetches the current attestation source epoch from the beacon nodes. It tries once, with a short
     /// timeout, because the other status checks wait for it.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
-        let max_wait = Duration::from_millis(self.clock.slot_millis() / 12);
+        let max_wait = self.clock.times().source_epoch_timeout();
         let request = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
         Some(tokio::time::timeout(max_wait, request).await.ok()?.ok()?.data.source.epoch)
     }

@@ -5,14 +5,11 @@ use std::time::Duration;
 
 use duty::FailureReason;
 use journal::{Party, Wait, Waited};
+use types::rules::{Timetable, whole_millis};
 use vault::{SigningIo, SigningIoTimer};
 
 use crate::safety::lag::CpuLag;
 use crate::safety::waits::CallTimer;
-
-/// A call to a dependency is slow if it takes longer than the slot length divided by this: 1 s for 12 s
-/// slots.
-pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 
 /// A slow dependency that explains failed duties. It is a beacon node, the remote signer, the disk, etcd or
 /// the CPU.
@@ -32,7 +29,7 @@ impl SlowDependency {
         reason: FailureReason,
         waited: Waited,
         lag: CpuLag,
-        slot_millis: u64,
+        times: Timetable,
     ) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
             // If the failure already has a specific cause on our side, such as an unreachable beacon node,
@@ -40,7 +37,7 @@ impl SlowDependency {
             Party::Cpu if reason.is_own_fault() && reason != FailureReason::NeverStarted => lag.is_starved,
             Party::Cpu => lag.is_strained,
             Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {
-                wait.micros / 1_000 > slot_millis / SLOW_SLOT_DIVISOR
+                wait.micros / 1_000 > whole_millis(times.slow_call())
             }
         };
         let Wait { party, micros } =
@@ -142,7 +139,7 @@ mod tests {
             NotDecided,
             times.max_latencies(Duration::from_secs(12), CpuLag::default()),
             CpuLag::default(),
-            12_000,
+            Timetable::PUBLIC,
         )
     }
 
@@ -166,7 +163,8 @@ mod tests {
                 drop((fence, write));
             }
             let waited = times.max_latencies(Duration::from_secs(12), CpuLag::default());
-            let slow = SlowDependency::find_for_failure(NotDecided, waited, CpuLag::default(), 12_000);
+            let slow =
+                SlowDependency::find_for_failure(NotDecided, waited, CpuLag::default(), Timetable::PUBLIC);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }
     }
@@ -175,7 +173,8 @@ mod tests {
     fn a_slow_party_explains_only_what_it_can_cause() {
         let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
         let named = |reason, waited| {
-            SlowDependency::find_for_failure(reason, waited, STRAINED, 12_000).map(|slow| slow.party)
+            SlowDependency::find_for_failure(reason, waited, STRAINED, Timetable::PUBLIC)
+                .map(|slow| slow.party)
         };
         assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
         assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);

@@ -2,6 +2,7 @@
 //! duties.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use beacon::{BeaconEvent, EventKind};
 use tokio::sync::{Notify, mpsc, watch};
@@ -12,10 +13,6 @@ use crate::safety::guards::SafetyState;
 use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
-
-/// A block counts as timely if it arrives at least `slot length / this divisor` (1 s on mainnet) before
-/// attestations are due. The margin allows for attesters that receive the block later than we do.
-const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
 /// The task that handles the head, reorg and finality events of the beacon nodes.
 pub(crate) struct HeadListener {
@@ -74,10 +71,10 @@ impl HeadListener {
 
     /// Returns `true` if the head event arrived well before its slot's attestations were due.
     fn is_timely(&self, head: &SeenHead) -> bool {
-        let rules = self.clock.rules();
-        let due = rules.network.votes_due_millis(rules.forks_at(head.slot).beacon);
-        let came = self.clock.micros_into_slot(head.slot, head.first_byte_unix_micros) / 1_000;
-        came.saturating_add(rules.network.slot_millis() / TIMELY_MARGIN_SLOT_DIVISOR) <= due
+        let times = self.clock.times();
+        let due = times.votes_due(self.clock.rules().forks_at(head.slot).beacon);
+        let came = Duration::from_micros(self.clock.micros_into_slot(head.slot, head.first_byte_unix_micros));
+        came.saturating_add(times.timely_block_margin()) <= due
     }
 }
 

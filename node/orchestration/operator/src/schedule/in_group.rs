@@ -3,7 +3,6 @@
 //! stays ready to take over.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use types::Slot;
 
@@ -12,10 +11,6 @@ use crate::clock::unix_millis;
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::lease::{ClaimedSlots, SlotClaim};
-
-/// How many times per slot a standby instance checks whether it has obtained the group's lease, which makes
-/// it the active instance.
-const LEASE_POLLS_PER_SLOT: u64 = 96;
 
 /// Returns `true` if `claim`, a standby group member's reservation of a slot's duties, is at most
 /// [`MAX_ABSENCE_SLOTS`] from `slot`. A claim also carries the results of the duplicate instance and
@@ -77,12 +72,13 @@ impl DutyScheduler {
     /// `false` if it has not obtained the lease by a third into the slot, when attestations are due.
     async fn wait_for_lease(&self, own: &ClaimedSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
-        let (start, slot_millis) = (clock.slot_start_ms(slot), clock.slot_millis());
+        let times = clock.times();
+        let in_time = clock.slot_start_ms(slot)..clock.at(slot, times.lease_wait_until());
         while !own.lease.is_held() {
-            if !(start..start.saturating_add(slot_millis / 3)).contains(&unix_millis()) {
+            if !in_time.contains(&unix_millis()) {
                 return false;
             }
-            tokio::time::sleep(Duration::from_millis(slot_millis / LEASE_POLLS_PER_SLOT)).await;
+            tokio::time::sleep(times.lease_poll()).await;
         }
         // The process may have been suspended while it waited, so check that the slot has not passed.
         clock.slot() == slot

@@ -4,21 +4,46 @@
 //!   epoch only once the fork has begun, and a start or a failed request delays them too;
 //! * proposer preferences for the next slot. A reorg in an epoch's last slot can make our validator its
 //!   proposer, or the registry may pass the cutoff of the fee recipient only now.
+//!
+//! Blocks, attestations and sync committee messages cannot wait that long. If a beacon node names them only
+//! once their epoch has begun, the epoch's first slot is planned a moment later.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use journal::DutyRole;
+use types::rules::whole_millis;
 use types::{CommitteeId, Slot};
 
 use super::plan::{self, DutyPlan};
 use super::{DutyScheduler, SlotSnapshot};
-
-/// When the scheduler looks for late duties, in twelfths of a slot. Payload attestations are signed at 9/12,
-/// and count until the slot ends.
-const POLLS_TWELFTHS: [u64; 3] = [6, 8, 10];
+use crate::batching::retry::{Retry, time_until};
 
 impl DutyScheduler {
+    /// In an epoch's first slot, waits briefly for the epoch's duties if some are not known. In later slots
+    /// they are missing only through an outage, and waiting would delay the known ones in every slot.
+    pub(crate) async fn wait_for_first_duties(&self, slot: Slot) {
+        let clock = &self.context.clock;
+        if slot != clock.rules().network.first_slot(self.epoch_of(slot)) {
+            return;
+        }
+        let times = clock.times();
+        let left = time_until(times, clock.at(slot, times.first_duties_until()));
+        let mut retry = Retry::every(times.retry_pause(), left);
+        while self.awaits_duties(slot) && retry.pause().await {}
+    }
+
+    /// Returns `true` if some duties of the epoch are not known, and no block of ours in `slot` is.
+    fn awaits_duties(&self, slot: Slot) -> bool {
+        let epoch = self.epoch_of(slot);
+        let directory = self.context.directory.load();
+        let active = self.context.statuses.attester_indices(&directory, epoch);
+        let period = self.context.clock.sync_period_of(epoch);
+        let proposers = self.duty_cache.proposer_duties(epoch, slot);
+        self.duty_cache.missing_kind(epoch, period, &active).is_some()
+            && !proposers.iter().any(|duty| active.contains(&duty.validator_index))
+    }
+
     /// Looks for late duties during the rest of `slot`, if there can be any. `had_ptc_duties` says whether
     /// the payload attestations were known when the slot was planned.
     pub(super) async fn send_late_duties(&mut self, slot: Slot, had_ptc_duties: bool) {
@@ -30,8 +55,8 @@ impl DutyScheduler {
         if !expects_payloads && !expects_preferences {
             return;
         }
-        for twelfths in POLLS_TWELFTHS {
-            clock.sleep_until_slot_offset(slot, (clock.slot_millis() / 12).saturating_mul(twelfths)).await;
+        for time in clock.times().late_duties_at() {
+            clock.sleep_until_slot_offset(slot, whole_millis(time)).await;
             if clock.slot() != slot || self.is_ahead_of_chain(slot) {
                 return;
             }

@@ -8,7 +8,6 @@
 //! * In a standby group, every node also sends the preferences that were signed while another was active.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{Address, Slot, ValidatorIndex};
@@ -16,11 +15,6 @@ use types::{Address, Slot, ValidatorIndex};
 use crate::clock::unix_millis;
 use crate::committee::context::Context;
 use crate::state::duty_cache::DutyCache;
-
-/// When to check, in each slot, whether fee recipients or proposer preferences must be resent. Each value is
-/// an offset in twelfths of a slot. The first check precedes the beacon nodes' preparation of the next
-/// payload, which starts at 8/12. The second reaches a beacon node that was offline during the first.
-const LOOKS: [u64; 2] = [6, 11];
 
 /// The task that resends fee recipients and proposer preferences to the beacon nodes.
 pub(crate) struct ProposerPrepResender {
@@ -39,7 +33,7 @@ impl ProposerPrepResender {
     async fn exchange_with_standby_group(&self) {
         let Context { identity, clock, preferences, .. } = &*self.context;
         let Some(group) = identity.claimed_slots() else { return };
-        let interval = Duration::from_millis(clock.slot_millis() / 4);
+        let interval = clock.times().group_preferences_poll();
         loop {
             let now = clock.slot();
             let mut has_new = false;
@@ -58,10 +52,8 @@ impl ProposerPrepResender {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
         loop {
-            let (now, twelfth) = (unix_millis(), clock.slot_millis() / 12);
-            let looks = |slot| {
-                LOOKS.map(|part| clock.slot_start_ms(slot).saturating_add(twelfth.saturating_mul(part)))
-            };
+            let now = unix_millis();
+            let looks = |slot| clock.times().reminders_at().map(|time| clock.at(slot, time));
             let slot = clock.slot();
             let next = [slot, slot.next()].into_iter().flat_map(looks).find(|at| *at > now).unwrap_or(now);
             if !clock.try_sleep_until(next).await {

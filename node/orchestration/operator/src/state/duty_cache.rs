@@ -141,6 +141,20 @@ impl DutyCache {
         cached.attesters.fresh_entry(epoch).is_some_and(|page| coverage.allows_reuse(&page.indices, indices))
     }
 
+    /// Returns the first kind of duties (attester, proposer or sync committee) that is not known for the
+    /// `active` validators in `epoch`, which is in the sync committee `period`.
+    pub(crate) fn missing_kind(&self, epoch: Epoch, period: u64, active: &IndexSet) -> Option<&'static str> {
+        if active.is_empty() {
+            None
+        } else if !self.has_attester_duty_for_each(epoch, active) {
+            Some("attester")
+        } else if !self.has_proposers(epoch) {
+            Some("proposer")
+        } else {
+            (!self.has_sync_period(period)).then_some("sync committee")
+        }
+    }
+
     /// Returns `true` if fresh proposer duties of `epoch` are cached.
     pub(crate) fn has_proposers(&self, epoch: Epoch) -> bool {
         self.read().proposers.fresh_entry(epoch).is_some()
@@ -164,7 +178,8 @@ impl DutyCache {
         for (epoch, root) in [(epoch, previous), (next, current)] {
             let marked = [
                 cached.attesters.invalidate(epoch, &[root]),
-                cached.payloads.invalidate(epoch, &[root]),
+                // In the first epoch of Gloas, most beacon nodes name the last block before the fork.
+                cached.payloads.invalidate(epoch, &[root, current]),
                 cached.preferences.invalidate(epoch, &[root]),
             ];
             if marked.contains(&true) {
@@ -414,6 +429,16 @@ mod tests {
         duty_cache.put_attesters(Epoch(1), indices.clone(), duties(2, &[8]));
         assert!(duty_cache.has_attesters(Epoch(1), &indices, CachePolicy::Exactly));
         assert!(duty_cache.attester_duties(Epoch(1), Slot(9)).is_empty());
+    }
+
+    #[test]
+    fn payload_duties_may_depend_on_the_last_block_before_their_epoch() {
+        let cache = DutyCache::default();
+        let dependent_root = Root::repeat_byte(2);
+        let duties = PtcDuties { dependent_root, execution_optimistic: false, duties: Vec::new() };
+        cache.put_ptc_duties(Epoch(1), IndexSet::new(), duties);
+        assert!(cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
+        assert_eq!(cache.invalidate(Epoch(1), &head(1, 3)), BTreeSet::from([Epoch(1)]));
     }
 
     fn proposals(root: u8, slot: u64) -> ProposerDuties {

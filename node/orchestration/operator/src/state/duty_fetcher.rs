@@ -1,9 +1,10 @@
 //! Keeps validator statuses and duties up to date: at startup, ahead of each epoch and sync committee period,
 //! when the validator set changes, and when a reorg changes a dependent root.
 //!
-//! Each update is idempotent and requests only what is missing. A failed request is retried after half a
-//! slot, and in the next slot. On a large network, validator statuses take many requests, so they are
-//! refreshed concurrently: duties are fetched for the validators known so far, and again when more are known.
+//! Each update is idempotent and requests only what is missing. A failed request is repeated quickly at
+//! first, and then twice per slot. On a large network, validator statuses take many requests, so they are
+//! refreshed concurrently: duties are fetched for the validators known so far, and again when more are
+//! known.
 
 mod statuses;
 
@@ -12,7 +13,9 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::{AttesterDuty, BeaconError, BeaconNodes, CommitteeSubscription, SyncDuty, SyncSubscription};
+use common::Backoff;
 use tokio::sync::Notify;
+use types::rules::Timetable;
 use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
@@ -22,6 +25,10 @@ use crate::state::fee_recipients::ProposalRecipients;
 use crate::state::registry_view::GossipRegistryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
+
+/// How many failures in a row are followed by a short pause. They last most of a slot. After them it is an
+/// outage, and the beacon nodes are spared.
+const QUICK_RETRIES: u32 = 12;
 
 /// The task that fetches duties and validator statuses from the beacon nodes, with the caches that it fills.
 pub(crate) struct DutyFetcher {
@@ -145,25 +152,15 @@ impl DutyFetcher {
         GossipRegistryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for the signal `wakeup`, and returns `true` when it arrives. If the last request failed, gives
-    /// up after half a slot and returns `false`, so that the caller retries early. Retrying only at the start
-    /// of the next slot would fetch that slot's proposer duty too late.
-    async fn wait_for_wakeup(&self, wakeup: &Notify, has_failed: bool) -> bool {
-        if has_failed {
-            let half = Duration::from_millis(self.clock.slot_millis() / 2);
-            return tokio::time::timeout(half, wakeup.notified()).await.is_ok();
-        }
-        wakeup.notified().await;
-        true
-    }
-
-    /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives. Retries
-    /// once after a failure.
+    /// Runs forever, sending one kind of beacon node request whenever its wake-up signal arrives, and again
+    /// after a failure.
     async fn request_loop(&self, wakeups: &WakeupSignals, kind: RequestKind) {
-        let (mut sent, mut has_failed) = (SentToBeacon::default(), false);
+        let mut sent = SentToBeacon::default();
+        let mut failures = 0_u32;
         loop {
-            let was_woken =
-                self.wait_for_wakeup(wakeups.wakeup_for(kind), std::mem::take(&mut has_failed)).await;
+            let pause = retry_pause(self.clock.times(), failures);
+            let was_woken = wait_for_wakeup(wakeups.wakeup_for(kind), pause).await;
+            let failed_before = std::mem::take(&mut failures);
             let epoch = self.clock.epoch();
             let next = epoch.next();
             let done = match kind {
@@ -195,9 +192,11 @@ impl DutyFetcher {
                 RequestKind::Subscriptions => self.subscribe_subnets(epoch, &mut sent).await,
             };
             match done {
-                Err(error) if was_woken => {
-                    tracing::warn!(page = ?kind, %error, "duties could not be updated; retrying");
-                    has_failed = true;
+                Err(error) => {
+                    if was_woken {
+                        tracing::warn!(page = ?kind, %error, "duties could not be updated; retrying");
+                    }
+                    failures = failed_before.saturating_add(1);
                 }
                 Ok(())
                     if matches!(
@@ -210,7 +209,7 @@ impl DutyFetcher {
                 {
                     wakeups.wakeup_for(RequestKind::Subscriptions).notify_one();
                 }
-                Ok(()) | Err(_) => {}
+                Ok(()) => {}
             }
         }
     }
@@ -403,6 +402,23 @@ impl DutyFetcher {
         self.duty_cache.put_sync_duties(self.clock.sync_period_of(epoch), asked, duties.duties);
         Ok(())
     }
+}
+
+/// Returns the pause before a request is repeated that has failed so many times in a row, if it has. Waiting
+/// for the next slot instead would fetch that slot's duties too late.
+fn retry_pause(times: Timetable, failures: u32) -> Option<Duration> {
+    let backoff = Backoff::new(times.retry_pause(), times.max_submit_retry_pause());
+    let quick = backoff.after(failures.checked_sub(1)?).pause();
+    Some(if failures <= QUICK_RETRIES { quick } else { times.duties_retry_pause() })
+}
+
+/// Waits for the signal `wakeup`, and returns `true` when it arrives. Returns `false` after `max_wait`.
+async fn wait_for_wakeup(wakeup: &Notify, max_wait: Option<Duration>) -> bool {
+    if let Some(max_wait) = max_wait {
+        return tokio::time::timeout(max_wait, wakeup.notified()).await.is_ok();
+    }
+    wakeup.notified().await;
+    true
 }
 
 /// Ignores the failure of a request that not every beacon node serves in advance: the next epoch's proposers,

@@ -73,7 +73,12 @@ impl RecentHeads {
 
     /// Returns `true` if a head block of `slot` was seen.
     pub(crate) fn has_block_at(&self, slot: Slot) -> bool {
-        self.0.lock().iter().any(|head| head.slot == slot)
+        self.block_at(slot).is_some()
+    }
+
+    /// Returns the head block of `slot` that was seen last.
+    pub(crate) fn block_at(&self, slot: Slot) -> Option<Root> {
+        self.0.lock().iter().find(|head| head.slot == slot).map(|head| head.root)
     }
 
     /// Returns the slot of the oldest parent on which a block of `slot` would not be orphaned, if known.

@@ -93,13 +93,17 @@ impl BeaconNodes {
     }
 }
 
-/// Parses payload attestation data. An empty body (no block seen) becomes a 404, so that another node is
-/// asked.
+/// Parses payload attestation data. An empty body or a root of zeros (no block seen) becomes a 404, so that
+/// another node is asked.
 fn read_payload_data(reply: &Reply, slot: Slot) -> Result<PayloadAttestationData, CallError> {
+    let no_block = || CallError::not_found("the beacon node saw no block in this slot");
     if reply.body.is_empty() {
-        return Err(CallError::not_found("the beacon node saw no block in this slot"));
+        return Err(no_block());
     }
     let data: PayloadAttestationData = read_object(reply)?;
+    if data.beacon_block_root == Root::ZERO {
+        return Err(no_block());
+    }
     if data.slot != slot {
         let why = format!("got payload attestation data for slot {}, requested slot {slot}", data.slot);
         return Err(CallError::Malformed(why));

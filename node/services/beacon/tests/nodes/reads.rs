@@ -23,16 +23,11 @@ fn server_error() -> Answer {
 }
 
 #[tokio::test]
-async fn attestation_data_comes_in_ssz_or_json_and_is_fetched_once() {
+async fn attestation_data_comes_in_ssz_or_json() {
     let node = FakeNode::start().await;
     let nodes = connect(&[&node]).await;
     let (slot, data) = recorded();
-    let (a, b) = tokio::join!(
-        nodes.attestation_data(slot, CommitteeIndex(0), None),
-        nodes.attestation_data(slot, CommitteeIndex(0), None)
-    );
-    assert_eq!(a.unwrap().data, data);
-    assert_eq!(b.unwrap().data, data);
+    assert_eq!(nodes.attestation_data(slot, CommitteeIndex(0), None).await.unwrap().data, data);
     let seen = node.seen(PATH_DATA);
     assert_eq!(seen.len(), 1);
     assert_eq!(seen[0].query, format!("slot={slot}&committee_index=0"));

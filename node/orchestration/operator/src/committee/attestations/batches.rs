@@ -9,7 +9,8 @@ use beacon::BeaconNodes;
 use duty::{RecombineResult, SigningResult, Watermark};
 use futures::future::join_all;
 use tokio::time::Instant;
-use types::{PublicKeyBytes, RunnerRole, Slot};
+use types::rules::Timetable;
+use types::{PublicKeyBytes, Slot};
 
 use crate::batching::group_by;
 use crate::batching::slot_batcher::{
@@ -17,7 +18,6 @@ use crate::batching::slot_batcher::{
 };
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::submit::{SubmissionBatcher, submit_batch};
-use crate::committee::duties::deadlines;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
 use crate::committee::signing::signer::{AttestationJob, DutySigner};
 use crate::committee::{DutyRun, EffectExecutor};
@@ -37,15 +37,14 @@ pub(crate) struct BatchDelays {
 }
 
 impl BatchDelays {
-    /// Computes how long each attestation batch may wait for more committees, given the slot length.
-    ///
-    /// With slots of 12 s, a batch waits 40 ms for each committee that has not joined it yet. In total it
-    /// waits at most 150 ms before signing, 250 ms before recombining and 50 ms before submitting. Signing
-    /// waits less than recombining, because late partial signatures delay the other operators too.
-    pub(crate) fn new(slot_millis: u64) -> Self {
-        let part = |part: u32| Duration::from_millis(slot_millis) / part;
-        let at_most = |longest| MaxBatchDelay { per_missing: part(300), total: part(longest) };
-        Self { signing: at_most(80), recombining: at_most(48), submitting: at_most(240) }
+    /// Takes from the timetable how long each attestation batch may wait for more committees.
+    pub(crate) fn new(times: Timetable) -> Self {
+        let at_most = |total| MaxBatchDelay { per_missing: times.batch_wait_per_committee(), total };
+        Self {
+            signing: at_most(times.signing_batch()),
+            recombining: at_most(times.recombining_batch()),
+            submitting: at_most(times.submitting_batch()),
+        }
     }
 }
 
@@ -121,8 +120,8 @@ impl AttestationBatchers {
     /// that they wait for it. The reservations expire halfway between the attestation deadline and the
     /// aggregation deadline.
     pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
-        let due = deadlines::due_offset_millis(self.clock.rules(), RunnerRole::Committee, slot);
-        let last = self.clock.slot_start_ms(slot).saturating_add(due).saturating_add(due / 2);
+        let fork = self.clock.rules().forks_at(slot).beacon;
+        let last = self.clock.at(slot, self.clock.times().batches_until(fork));
         let until = Instant::now() + Duration::from_millis(last.saturating_sub(unix_millis()));
         BatchReservations {
             signing: Some(self.signing.reservations().reserve(slot, until)),

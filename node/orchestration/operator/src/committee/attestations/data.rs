@@ -14,11 +14,6 @@ use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 
-/// Delay before the first retry of a failed request for attestation data. It grows with each failure.
-const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
-/// Maximum delay between two retries of a request for recent attestation data.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
-
 /// Number of slots for which a failed request for attestation data is retried quickly. After that, it is
 /// retried at most twice per slot, and only when a beacon node is ready. A long outage leaves one pending
 /// request for each slot of an epoch, and retrying all of them quickly would flood the beacon nodes.
@@ -33,9 +28,8 @@ pub(crate) struct AttestationDataCache {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
-    /// The requests for attestation data that all committees share, keyed by the slot of the data and the
-    /// slot at which retries stop. Errors are kept as strings.
-    requests: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
+    /// Each slot's request, so that all committees attest to the same head. Errors are kept as strings.
+    requests: Arc<SingleFlight<Slot, AttestationData, String>>,
 }
 
 impl AttestationDataCache {
@@ -84,6 +78,11 @@ impl AttestationDataCache {
         AnyBeaconVote { beacon, index: is_gloas.then_some(data.index) }
     }
 
+    /// Returns the attestation data for `slot`, if they have been fetched.
+    pub(crate) fn cached(&self, slot: Slot) -> Option<AttestationData> {
+        self.requests.cached(&slot)
+    }
+
     /// Fetches the attestation data for `slot`, retrying for up to an epoch. Concurrent callers share one
     /// request. If the slot ends without data, the callback `note` gets the beacon node's last error, to
     /// store in the duty's record. Later errors are not stored, because they may only say that the slot has
@@ -99,7 +98,7 @@ impl AttestationDataCache {
             return None;
         }
         let in_time = self.fetch_until_slot(slot, head_source, slot.next());
-        let why = match self.requests.get_or_fetch((slot, slot.next()), in_time).await {
+        let why = match self.requests.get_or_fetch(slot, in_time).await {
             Ok(data) => return Some(data),
             Err(why) => why,
         };
@@ -108,7 +107,7 @@ impl AttestationDataCache {
             let answer = self.fetch_until_slot(slot, head_source, last).await;
             answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node returned attestation data"))
         };
-        self.requests.get_or_fetch((slot, last), late).await.ok()
+        self.requests.get_or_fetch(slot, late).await.ok()
     }
 
     /// Requests attestation data, with retries until slot `end` begins. The committee index in the request is
@@ -119,7 +118,9 @@ impl AttestationDataCache {
         head_source: Option<NodeId>,
         end: Slot,
     ) -> Result<AttestationData, String> {
-        let (mut backoff, mut min_delay) = (Backoff::new(MIN_RETRY_DELAY, MAX_RETRY_DELAY), Duration::ZERO);
+        let times = self.clock.times();
+        let mut backoff = Backoff::new(times.retry_pause(), times.max_data_retry_pause());
+        let mut min_delay = Duration::ZERO;
         let is_over = || unix_millis() >= self.clock.slot_start_ms(end);
         loop {
             let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
@@ -137,9 +138,9 @@ impl AttestationDataCache {
             }
             tokio::time::sleep(backoff.failed().max(min_delay)).await;
             if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
-                min_delay = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
+                min_delay = times.old_data_retry_pause();
                 while !self.beacon.status().is_ready() && !is_over() {
-                    tokio::time::sleep(MAX_RETRY_DELAY).await;
+                    tokio::time::sleep(times.max_data_retry_pause()).await;
                 }
             }
             if is_over() {
@@ -183,6 +184,27 @@ mod tests {
                 .await;
         assert_eq!((answers, noted.into_inner().unwrap()), (vec![None; 20], vec![true; 20]));
         assert_eq!(node.seen(PATH_DATA).len(), 2);
+    }
+
+    #[tokio::test]
+    async fn all_duties_of_a_slot_get_the_same_data_from_one_request_even_after_the_slot() {
+        use test_support::beacon_node::{Answer, DATA_SSZ, FakeNode, PATH_DATA};
+        use types::{Decode, Encode};
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let node = FakeNode::start().await;
+        let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(120));
+        let beacon = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap().0;
+        let clock = Arc::new(SlotClock::new(crate::committee::tests::chain()));
+        let mut data = AttestationData::from_ssz_bytes(DATA_SSZ).unwrap();
+        data.slot = clock.slot().saturating_sub(1);
+        data.target.epoch = clock.epoch_of(data.slot);
+        node.then(PATH_DATA, [Answer::Json(500, "{}".into()), Answer::Ssz(data.as_ssz_bytes())]);
+        let cache = AttestationDataCache::new(beacon, clock);
+        for _ in 0..2 {
+            let asked = (0..20).map(|_| cache.get_or_fetch(data.slot, None, &|_| ()));
+            assert_eq!(futures::future::join_all(asked).await, [Some(data); 20]);
+        }
+        assert_eq!((cache.cached(data.slot), node.seen(PATH_DATA).len()), (Some(data), 2));
     }
 
     #[tokio::test]

@@ -1,5 +1,4 @@
-//! Fetches what a runner needs in order to attest: attestation data and watermarks, or payload attestation
-//! data.
+//! Fetches what a runner needs in order to attest: attestation data and watermarks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,14 +12,6 @@ use types::{PublicKeyBytes, Slot};
 use crate::clock::unix_millis;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::committee::{Context, DutyRun, EffectExecutor};
-
-/// A committee duty waits 1/48 of a slot (250 ms of 12 s) for attestation data from our beacon node. If none
-/// arrive, it starts consensus with an earlier slot's source and target checkpoints. A healthy beacon node
-/// answers in about 25 ms.
-const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
-
-/// Delay before a failed request for payload attestation data is repeated.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl EffectExecutor {
     /// Fetches attestation data in the background, until a beacon node answers or the duty expires. If the
@@ -46,8 +37,8 @@ impl EffectExecutor {
             let began = Instant::now();
             let request = Box::pin(context.attestation_data.fetch_beacon_vote(id.slot, head_source, &note));
             let mut request = std::pin::pin!(context.time_beacon_request(scope, request));
-            let slot_millis = context.clock.rules().network.slot_millis();
-            let max_wait = Duration::from_millis(until_turn.max(slot_millis / DATA_TIMEOUT_SLOT_DIVISOR));
+            let times = context.clock.times();
+            let max_wait = Duration::from_millis(until_turn).max(times.own_data_wait());
             let vote = if let Ok(vote) = timeout(max_wait, &mut request).await {
                 vote
             } else {
@@ -57,37 +48,15 @@ impl EffectExecutor {
                 }
                 request.await
             };
-            let half_a_slot = Duration::from_millis(slot_millis / 2);
-            is_late.store(began.elapsed() > half_a_slot && context.clock.slot() > id.slot, Ordering::Relaxed);
+            is_late.store(
+                began.elapsed() > times.late_data() && context.clock.slot() > id.slot,
+                Ordering::Relaxed,
+            );
             let data = match vote {
                 Some(vote) => Some(attestation_input(&context, &shares, id.slot, vote).await),
                 None => None,
             };
             mailbox.send_input(id, Input::AttestationData(data)).await;
-        });
-    }
-
-    /// Requests payload attestation data in the background when they are due, with one request for all duties
-    /// of the slot. The runner receives no input if no beacon node answers before the slot ends.
-    pub(crate) fn fetch_payload_attestation_data(&self, run: &DutyRun) {
-        let scope = run.scope;
-        self.spawn_input_task(run.id, |context| async move {
-            let (clock, slot) = (&context.clock, scope.slot);
-            let due = clock.rules().network.payload_votes_due_millis();
-            clock.sleep_until(clock.slot_start_ms(slot).saturating_add(due)).await;
-            while unix_millis() < clock.slot_start_ms(slot.next()) {
-                let request = context.beacon.payload_attestation_data(slot);
-                let request = Box::pin(context.payload_data_requests.get_or_fetch(slot, request));
-                match context.time_beacon_request(scope, request).await {
-                    Ok(data) => return Some(Input::PayloadAttestationData(data)),
-                    Err(error) => {
-                        context.record_beacon_error(scope, &error.to_string());
-                        tracing::warn!(%slot, %error, "no payload attestation data yet");
-                    }
-                }
-                tokio::time::sleep(RETRY_DELAY).await;
-            }
-            None
         });
     }
 }

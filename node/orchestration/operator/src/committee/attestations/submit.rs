@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use beacon::{Attestations, BeaconError, BeaconNodes, Call};
 use duty::{CommitteeSubmission, Input, SignedObject, SigningObject};
@@ -13,7 +12,9 @@ use types::{BeaconRole, ChainRules, RunnerRole, Slot};
 
 use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::deadlines;
+use crate::committee::resubmit::submit_within_slot;
 use crate::committee::submit::{group_ids_by_result, is_no_response};
 use crate::committee::{Context, DutyId, EffectExecutor};
 
@@ -43,26 +44,45 @@ impl EffectExecutor {
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let decided = Arc::clone(&self.decided);
         tokio::spawn(async move {
-            let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
-            let stopping =
-                BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
-            let result = context.batches.submitting.request(slot, Arc::clone(&objects), reservation).await;
-            let result = result.unwrap_or(Err(stopping));
+            let CommitteeSubmission { slot, objects } = submission;
+            let result = submit_in_batches(&context, &decided, slot, &objects, reservation).await;
             if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_no_response) {
                 tokio::spawn(retry_attestations(Arc::clone(&context), slot, objects));
             }
-            let has_attestations = duties.iter().any(|(_, role)| *role == BeaconRole::Attester);
             let results = group_ids_by_result(duties, result, |duty, error| {
                 context.ledger.update_record(slot, duty, |record| record.note_answer(error));
             });
-            if has_attestations {
-                decided.mark_finished(id.slot);
-            }
             for (objects, result) in results {
                 mailbox.send_input(id, Input::CommitteeDutySubmitted { objects, result }).await;
             }
         });
     }
+}
+
+/// Submits one committee's attestations or sync committee messages with those of the others, and again while
+/// that is of use. The committee's aggregators wait only for the first attempt.
+pub(crate) async fn submit_in_batches(
+    context: &Context,
+    decided: &DecidedAttestations,
+    slot: Slot,
+    objects: &[SignedObject],
+    mut reservation: Option<Reservation>,
+) -> Result<Refused, BeaconError> {
+    let are_attestations = !are_sync_messages(objects);
+    let send = move |objects: Vec<SignedObject>| {
+        let answer = context.batches.submitting.request(slot, objects.into(), reservation.take());
+        async move {
+            let answer = answer.await;
+            if are_attestations {
+                decided.mark_finished(slot);
+            }
+            let call = Call::SubmitAttestations;
+            answer.unwrap_or(Err(BeaconError::Unsendable { call, why: "the node is stopping" }))
+        }
+    };
+    // Unlike a sync committee message, an attestation that is decided in the next slot still earns.
+    let last = if are_attestations { context.clock.slot().clamp(slot, slot.next()) } else { slot };
+    submit_within_slot(&context.clock, last, objects, send).await
 }
 
 /// Submits a batch with one HTTP request for each kind (attestation or sync committee message) and head
@@ -131,10 +151,10 @@ async fn send_to_beacon(
 /// Resubmits attestations once per slot until a beacon node answers, for at most an epoch. We cannot rely on
 /// the other operators to submit them, because their beacon nodes may have been down too. The duty does not
 /// wait for these retries.
-async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
+async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Vec<SignedObject>) {
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {
-        tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
+        context.clock.sleep_to_mid_next_slot().await;
         let is_replaced = context.identity.claimed_slots().is_some_and(|own| !own.lease.is_held());
         if is_replaced || deadlines::is_expired(network, RunnerRole::Committee, slot, context.clock.slot()) {
             return;

@@ -173,7 +173,7 @@ impl Context {
         if lacks_quorum {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
-        SlowDependency::find_for_failure(reason, waited, lag, self.clock.rules().network.slot_millis())
+        SlowDependency::find_for_failure(reason, waited, lag, self.clock.times())
     }
 }
 

@@ -15,10 +15,6 @@ use types::{CommitteeId, Slot};
 use crate::state::ranks::PriorityTier;
 use crate::state::urgency::{Pace, Urgency};
 
-/// Low-priority validators wait at most 1/12 of a slot (1 s of 12 s) for other committees' attestations. The
-/// first QBFT round lasts 2 s from the time that attestations are due, so a duty that starts at that time
-/// still has 1 s of it left.
-pub(crate) const YIELD_SLOT_DIVISOR: u32 = 12;
 /// Maximum number of concurrent signing jobs for each of the two low priority levels
 /// (`PriorityTier::Unproven` and `PriorityTier::Last`).
 const MAX_CONCURRENT_JOBS: usize = 2;
@@ -58,9 +54,9 @@ impl Default for JobSemaphores {
 
 impl SigningThrottle {
     /// Records that these top-priority committees begin to attest, so that low-priority signing jobs wait for
-    /// them.
-    pub(crate) fn mark_attesting(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
-        let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
+    /// them, for at most `max_wait`.
+    pub(crate) fn mark_attesting(&self, slot: Slot, committees: BTreeSet<CommitteeId>, max_wait: Duration) {
+        let until = Instant::now() + max_wait;
         self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
     }
 
@@ -127,7 +123,7 @@ mod tests {
 
     fn while_two_attest() -> SigningThrottle {
         let precedence = SigningThrottle::default();
-        precedence.mark_attesting(Slot(5), [committee(1), committee(2)].into(), 12_000);
+        precedence.mark_attesting(Slot(5), [committee(1), committee(2)].into(), Duration::from_secs(1));
         precedence
     }
 

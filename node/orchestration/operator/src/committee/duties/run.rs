@@ -8,6 +8,7 @@ use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Stage, Step};
 use types::{BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::attestations::batches::BatchReservations;
+use crate::committee::blocks::publish::PayloadSender;
 use crate::committee::blocks::watch::ProposalMonitor;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::duties::runner::DutyRunner;
@@ -112,6 +113,8 @@ pub(crate) struct DutyRun {
     pub skipped: Round,
     /// Present for block proposals.
     pub block_watch: Option<Box<ProposalMonitor>>,
+    /// Hands the signed payload to the task that publishes its block. Present once the block is signed.
+    pub payload_sender: Option<PayloadSender>,
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
     /// The last round that had ended when this node reached it, so that it sent no round change for it.
@@ -177,6 +180,7 @@ impl DutyRun {
             is_signing: false,
             skipped: Round::NONE,
             block_watch: None,
+            payload_sender: None,
             is_recheck_pending: false,
             missed_round: Round::NONE,
             has_consensus_answer: false,

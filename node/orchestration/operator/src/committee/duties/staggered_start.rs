@@ -10,9 +10,6 @@ use crate::committee::{CommitteeEvent, DutyId, Mailbox, StartTrigger};
 
 /// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
-/// Number of batches of registrations and exits started per slot. With 64 duties in each batch, those of the
-/// largest allowed committee (3,000 validators) all start within half a slot.
-const BATCHES_PER_SLOT: u64 = 96;
 
 /// Returns `true` for validator registrations and exits, which an event of the SSV contract can trigger.
 pub(crate) const fn is_contract_triggered(id: &DutyId) -> bool {
@@ -20,8 +17,8 @@ pub(crate) const fn is_contract_triggered(id: &DutyId) -> bool {
 }
 
 /// Starts a committee's duties. Validator registrations and exits start in batches: the first batch
-/// immediately, and the others at intervals from a background task. All other duties start immediately.
-pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<DutyId>, slot_millis: u64) {
+/// immediately, and the others a `pause` apart from a background task. All other duties start immediately.
+pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<DutyId>, pause: Duration) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));
     at_once.extend(first);
@@ -30,7 +27,7 @@ pub(crate) async fn begin_duties(mailbox: &Mailbox, duties: Vec<DutyId>, slot_mi
         return;
     }
     let batches: Vec<_> = rest.chunks(BATCH_SIZE).map(<[DutyId]>::to_vec).collect();
-    let (mailbox, pause) = (mailbox.clone(), Duration::from_millis(slot_millis / BATCHES_PER_SLOT));
+    let mailbox = mailbox.clone();
     tokio::spawn(async move {
         for batch in batches {
             tokio::time::sleep(pause).await;
@@ -64,7 +61,7 @@ mod tests {
             (0..COUNT).map(|number| id(RunnerRole::ValidatorRegistration, number)).collect();
         let block = id(RunnerRole::Proposer, 0);
         duties.push(block);
-        begin_duties(&mailbox, duties.clone(), BATCHES_PER_SLOT).await;
+        begin_duties(&mailbox, duties.clone(), Duration::from_millis(1)).await;
         drop(mailbox);
         let (mut begun, mut batches) = (Vec::new(), 0);
         while let Some(CommitteeEvent::Begin(ids, _)) = events.recv().await {
@@ -73,7 +70,8 @@ mod tests {
             begun.extend(ids);
             batches += 1;
         }
-        assert!(batches <= BATCHES_PER_SLOT / 2, "{batches} take more than half of a slot");
+        let times = types::rules::Timetable::new(Duration::from_secs(12));
+        assert!(times.stagger_pause() * batches <= Duration::from_secs(6), "{batches} take too long");
         begun.sort();
         duties.sort();
         assert_eq!(begun, duties);

@@ -2,6 +2,7 @@
 //! test stands where the mailbox is, so only requests for blocks wait for time.
 
 mod aggregated;
+pub(crate) mod asked_again;
 mod blamed;
 mod bounds;
 mod braked;
@@ -233,7 +234,7 @@ impl World {
             DutySigner::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
                 .with_validator_owners(Arc::clone(&directory));
         let (aggregates, contributions, registering) =
-            start_submission_batchers(&beacon, rules.network.slot_millis());
+            start_submission_batchers(&beacon, rules.network.times());
         let pool = CryptoPool::start().unwrap();
         let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.

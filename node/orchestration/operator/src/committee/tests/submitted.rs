@@ -2,7 +2,7 @@
 
 use duty::SubmitError;
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage, Submission, VersionedAggregate};
+use duty::runner::{Signable, SignedDutyMessage, VersionedAggregate};
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, Attestation, AttestationData,
     AttestationElectra,
@@ -16,7 +16,7 @@ use crate::state::duty_fetcher::tests::beacon_node;
 
 const SIGNATURE: SignatureBytes = SignatureBytes([1; 96]);
 
-fn in_form_of_electra(data: AttestationData) -> VersionedAggregate {
+pub(super) fn in_form_of_electra(data: AttestationData) -> VersionedAggregate {
     let message = AggregateAndProofElectra::<Minimal> {
         aggregator_index: VALIDATOR,
         aggregate: AttestationElectra {
@@ -47,7 +47,7 @@ async fn submitted(world: &World, aggregate: VersionedAggregate) -> Result<(), S
     };
     let slot = SignatureId { validator: VALIDATOR, root: Root::repeat_byte(1) };
     let object = SignedDutyMessage { id: slot, object: Signable::Aggregate(aggregate), signature: SIGNATURE };
-    let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
+    let answers = submit(&world.context, scope, vec![object]).await;
     assert_eq!(answers.len(), 1);
     answers[0].1
 }
@@ -84,7 +84,7 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
         let slot = SignatureId { validator: VALIDATOR, root: Root::ZERO };
         let object =
             SignedDutyMessage { id: slot, object: Signable::Registration(message), signature: SIGNATURE };
-        let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
+        let answers = submit(&world.context, scope, vec![object]).await;
         assert_eq!((answers[0].1, node.seen(path).len()), (expected, 1), "{words}");
     }
 }

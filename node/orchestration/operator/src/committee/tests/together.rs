@@ -282,9 +282,11 @@ async fn an_attestation_that_the_beacon_node_refuses_fails_alone_whether_it_is_n
             None => Answer::ok(""),
             Some(place) if is_named => Answer::Json(
                 400,
-                format!(r#"{{"message":"no","failures":[{{"index":{place},"message":"no"}}]}}"#),
+                format!(
+                    r#"{{"message":"no","failures":[{{"index":{place},"message":"invalid signature"}}]}}"#
+                ),
             ),
-            Some(_) => Answer::Json(400, r#"{"message":"no"}"#.to_owned()),
+            Some(_) => Answer::Json(400, r#"{"message":"invalid signature"}"#.to_owned()),
         };
         slate.node.on(PATH_ATTESTATIONS, Answer::By(Arc::new(answer)));
         slate.decide(2, None).await;

@@ -9,7 +9,7 @@ use beacon::BeaconError;
 use tokio::task::spawn_blocking;
 use types::Epoch;
 
-use super::{DutyFetcher, WakeupSignals};
+use super::{DutyFetcher, WakeupSignals, wait_for_wakeup};
 use crate::clock::unix_millis;
 use crate::state::epoch_position::EpochPosition;
 use crate::state::foreign_refresh::ForeignStatusPoller;
@@ -52,16 +52,17 @@ impl DutyFetcher {
     /// Refreshes the statuses of our validators on every wake-up, forever. Wakes the loop for other
     /// operators' validators after each refresh.
     pub(super) async fn own_status_loop(&self, wakeups: &WakeupSignals) {
-        let (mut refresh, mut has_failed) = (OwnStatusPoller::default(), false);
+        let mut refresh = OwnStatusPoller::default();
+        let mut retry_pause = None;
         loop {
-            let was_woken = self.wait_for_wakeup(&wakeups.statuses, std::mem::take(&mut has_failed)).await;
+            let was_woken = wait_for_wakeup(&wakeups.statuses, retry_pause.take()).await;
             let now = self.epoch_position();
             if let Err(error) = self.refresh_own_statuses(&mut refresh, now, wakeups).await
                 && was_woken
                 && !now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
-                has_failed = true;
+                retry_pause = Some(self.clock.times().duties_retry_pause());
             }
             wakeups.foreign.notify_one();
         }

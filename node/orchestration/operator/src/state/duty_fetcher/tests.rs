@@ -142,6 +142,33 @@ async fn an_unanswered_question_about_the_next_epoch_holds_up_none_about_this_on
 }
 
 #[tokio::test]
+async fn a_lookup_that_fails_is_repeated_within_the_slot() {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let own = secret(50).public_key().to_bytes();
+    let node = beacon_node(own).await;
+    let failure = Answer::Json(503, "{}".into());
+    let answers = [failure.clone(), failure.clone(), failure, Answer::ok(NO_DUTIES)];
+    node.then("/eth/v1/validator/duties/proposer/", answers);
+    let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(12));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    let fetcher = fetcher_of(own, beacon);
+    let wakeups = WakeupSignals::default();
+    wakeups.wake_request_loops();
+    tokio::select! {
+        () = fetcher.request_loop(&wakeups, RequestKind::Proposers) => {}
+        () = until("the proposers are known", async || fetcher.duty_cache.has_proposers(Epoch(10))) => {}
+    }
+}
+
+#[test]
+fn in_an_outage_a_lookup_is_repeated_twice_per_slot() {
+    let times = mainnet().times();
+    let pauses = [0, 1, 2, 12, 13, u32::MAX].map(|failures| retry_pause(times, failures));
+    let expected = [None, Some(100), Some(200), Some(1_000), Some(6_000), Some(6_000)];
+    assert_eq!(pauses, expected.map(|millis| millis.map(Duration::from_millis)));
+}
+
+#[tokio::test]
 async fn among_several_owners_a_removal_causes_no_request() {
     const RECIPIENTS: &str = "/eth/v1/validator/prepare_beacon_proposer";
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
