@@ -319,7 +319,7 @@ groups:
             or capstan_duties_ended_total{role="proposer", outcome="failed"}
           )
 
-      # Unless a cause has paged or is about to, a committee may be dying or has just died, or only dead committees have failed.
+      # Unless a cause has paged or is about to, a committee may be dying or has just died, only dead committees have failed, or CapstanPayloadLost tells.
       - alert: CapstanProposalFailed
         expr: >-
           (capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0)
@@ -334,6 +334,9 @@ groups:
           )
           unless on (instance, job) (
             capstan:failed_proposals:15m{dead_committee="true"} > 0 unless on (instance, job) capstan:failed_proposals:15m{dead_committee=""} > 0
+          )
+          unless on (instance, job) capstan_recent_proposals_failed <= on (instance, job) sum by (instance, job) (
+            capstan_recent_payloads_lost{cause=~"payload_(refused|unconfirmed|not_signed)"}
           )
         # The node needs a few slots to know the cause.
         for: 1m
@@ -350,6 +353,14 @@ groups:
           summary: "A block of {{ $labels.instance }} was submitted and is not in the chain"
           description: "Search the log for `proposal lost`; `capstan duty SLOT` shows when it was submitted. Look at the relay and the beacon node."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposallost'
+
+      - alert: CapstanPayloadLost
+        expr: capstan_recent_payloads_lost{cause!="payload_withheld"} > 0
+        labels: { severity: page }
+        annotations:
+          summary: "A block of {{ $labels.instance }} is in the chain without its payload, and paid no fees: {{ $labels.cause }}"
+          description: "Search the log for `payload lost`. `capstan duty SLOT` shows who was to publish the payload, and what to do."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanpayloadlost'
 
       # Registrations and preferences are sent again, and have alerts of their own. So do the brake, a second signer and dead committees.
       - record: capstan:failed_duties:ratio15m
@@ -699,6 +710,15 @@ groups:
           code: subnet_no_mesh
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansubnetwithoutmesh'
 
+      # The protocol pays the bid all the same, and no operator can mend it at night.
+      - alert: CapstanPayloadWithheld
+        expr: capstan_recent_payloads_lost{cause="payload_withheld"} > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "A block of {{ $labels.instance }} is in the chain without its builder's payload"
+          description: "Search the log for `payload lost`. `capstan duty SLOT` shows whether the block was late."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanpayloadwithheld'
+
       - alert: CapstanWrongBlock
         expr: >-
           max by (instance, job, leader, flaw) (
@@ -820,6 +840,7 @@ groups:
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause
           unless on (instance, job, code) label_replace(ALERTS{alertname="CapstanNotIncluded"}, "code", "duties_not_included", "", "")
+          unless on (instance, job, code) label_replace(ALERTS{alertname=~"CapstanPayload(Lost|Withheld)"}, "code", "payloads_not_included", "", "")
         keep_firing_for: 30m
         labels: { severity: ticket }
         annotations:

@@ -93,6 +93,24 @@ tests:
           - { labels: '{alertname="CapstanOperatorMissing", operator="3"}', value: 1 }
           - { labels: '{alertname="CapstanFundsUnread"}', value: 1 }
 
+  - name: a block without its payload raises one alert, which pages unless the payload was a builder's
+    interval: 1m
+    input_series:
+      - { series: 'capstan_recent_payloads_lost{job="capstan", instance="a", cause="payload_of_leader", leader="3"}', values: '_x10 1x40 stale' }
+      - { series: 'capstan_recent_payloads_lost{job="capstan", instance="b", cause="payload_withheld"}', values: '_x10 1x40 stale' }
+      - { series: 'capstan_recent_payloads_lost{job="capstan", instance="c", cause="payload_refused", leader="3"}', values: '_x10 1x40 stale' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="c"}', values: '0x9 1x40 0x5' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="payloads_not_included", urgency="ticket", is_root="true"}', values: '_x10 1x40 stale' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS)', eval_time: 9m, exp_samples: [] }
+      - expr: 'count by (alertname, instance, leader, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: &payload_alerts
+          - { labels: '{alertname="CapstanPayloadLost", instance="a", leader="3", severity="page"}', value: 1 }
+          - { labels: '{alertname="CapstanPayloadLost", instance="c", leader="3", severity="page"}', value: 1 }
+          - { labels: '{alertname="CapstanPayloadWithheld", instance="b", severity="ticket"}', value: 1 }
+      - { expr: 'count by (alertname, instance, leader, severity) (ALERTS)', eval_time: 50m, exp_samples: *payload_alerts }
+      - { expr: 'count(ALERTS)', eval_time: 52m, exp_samples: [] }
   - name: what needs a person pages with the first scrape that has it, also the first after a start
     interval: 1m
     input_series:

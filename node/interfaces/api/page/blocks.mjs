@@ -63,9 +63,10 @@ export function blocksCard(blocks) {
 export function showBlocks() {
   const all = rows();
   const known = epochs().find(({ sums }) => sums);
-  const missed = all.filter(({ level }) => level === "bad").length;
+  const empty = all.filter(({ isWithoutPayload }) => isWithoutPayload).length;
+  const missed = all.filter(({ level }) => level === "bad").length - empty;
   const since = known ? ` on record since ${moment(timeOf(known.epoch * epochLength()))}` : "";
-  say("blocks-summary", all.length ? `${plural(all.length, "proposal")}${since}${missed ? `, ${count(missed)} missed` : ""}.` : known ? `No proposal${since}.` : "None on record.");
+  say("blocks-summary", all.length ? `${plural(all.length, "proposal")}${since}${missed ? `, ${count(missed)} missed` : ""}${empty ? `, ${count(empty)} without payload` : ""}.` : known ? `No proposal${since}.` : "None on record.");
   put("blocks-table", all.length ? namedRows(COLUMNS, all.slice(0, LAST).map(blockRow)) : []);
   byId("blocks-more").hidden = all.length <= LAST;
   if (!isOpen("blocks")) return;

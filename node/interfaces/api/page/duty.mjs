@@ -1,5 +1,5 @@
 // What the record of a lost duty says in words: who led, who was missing, who was late. The rules are those of `capstan duty SLOT`.
-import { reachedNoBlock, roleWords } from "./results.mjs";
+import { payloadLoss, payloadWords, reachedNoBlock, roleWords } from "./results.mjs";
 import { list, operators, plain, plural, seconds } from "./words.mjs";
 /** @import { Duty, Part, Reason, Story, Times } from "./types.d.ts" */
 
@@ -24,6 +24,11 @@ const WITH_CONSENSUS = ["attester", "aggregator", "proposer", "sync_committee", 
 export const NOT_INCLUDED = {
   meaning: "A beacon node accepted the signed duty, but the chain does not have it.",
   advice: "Check when it was submitted. If that was late, its steps show who delayed it. If not, check the beacon node's peers and its head.",
+};
+
+export const WITHOUT_PAYLOAD = {
+  meaning: "The block is in the chain, but its payload is not. A self-built block then pays no fees; a builder still owes its bid, but not what it only promised.",
+  advice: "`capstan duty SLOT` names the cause, who was to publish the payload, and what to do.",
 };
 
 /** @param {number} size of the committee */
@@ -115,7 +120,8 @@ function wrong(duty) {
 function tell(alike, reasons) {
   const duty = alike[0];
   const isInVain = reachedNoBlock(duty);
-  const reason = isInVain ? NOT_INCLUDED : reasons[duty.reason ?? ""];
+  const loss = payloadLoss(duty);
+  const reason = loss ? WITHOUT_PAYLOAD : isInVain ? NOT_INCLUDED : reasons[duty.reason ?? ""];
   const who = alike.length === 1 ? `validator ${duty.validator_index}` : plural(alike.length, "validator");
   const own = duty.own_operator == null ? "" : `; this node is ${duty.own_operator}`;
   /** @type {[string, string[]][]} */
@@ -131,18 +137,18 @@ function tell(alike, reasons) {
     ["Validators", alike.length === 1 ? [] : [alike.map((one) => one.validator_index).join(", ")]],
   ];
   return {
-    title: `${roleWords(duty.role)} of ${who}: ${isInVain ? "reached no block" : plain(duty.reason ?? "failed")}`,
+    title: `${roleWords(duty.role)} of ${who}: ${loss ? payloadWords(loss) : isInVain ? "reached no block" : plain(duty.reason ?? "failed")}`,
     meaning: reason?.meaning ?? "",
     rows: rows.map(([name, lines]) => /** @type {[string, string[]]} */ ([name, lines.filter(Boolean)])).filter(([, lines]) => lines.length > 0),
   };
 }
 
 // Validators of one committee whose duties went the same way are told of together.
-/** The duties of a slot that failed or reached no block. @param {Duty[]} duties @param {Record<string, Reason>} reasons */
+/** The duties of a slot that failed, reached no block or lost their payload. @param {Duty[]} duties @param {Record<string, Reason>} reasons */
 export function stories(duties, reasons) {
   /** @type {Map<string, Duty[]>} */
   const groups = new Map();
-  for (const duty of duties.filter((one) => one.outcome === "failed" || reachedNoBlock(one))) {
+  for (const duty of duties.filter((one) => one.outcome === "failed" || reachedNoBlock(one) || payloadLoss(one))) {
     const { committee_id, role, reason } = duty;
     const way = JSON.stringify([committee_id, role, reason, tell([{ ...duty, waits: {} }], reasons).rows]);
     groups.set(way, [...(groups.get(way) ?? []), duty]);

@@ -6,7 +6,7 @@ import { put, say } from "./elements.mjs";
 import { epochLength, epochOf, epochsIn, lengthOf, slotNow, startOf, validatorCount } from "./node.mjs";
 import { isLong, range } from "./range.mjs";
 import { MOST_EPOCHS, dutyColumn, epochsToLoad, stretches } from "./trends.mjs";
-import { NO_BLOCK, failures, span } from "./words.mjs";
+import { NO_BLOCK, NO_PAYLOAD, failures, span } from "./words.mjs";
 /** @import { Reason, Slot } from "./types.d.ts" */
 
 /** Epochs of the grid. */
@@ -48,7 +48,7 @@ async function load(from, to) {
 
 /** Has the node explain its reasons, if one of these is new. @param {string[]} names */
 export async function knowReasons(names) {
-  if (names.some((name) => name !== NO_BLOCK && !(name in recorded.reasons))) recorded.reasons = (await ask("reasons")).reasons;
+  if (names.some((name) => name !== NO_BLOCK && name !== NO_PAYLOAD && !(name in recorded.reasons))) recorded.reasons = (await ask("reasons")).reasons;
 }
 
 export async function lookAtSlots() {

@@ -51,9 +51,9 @@ export function withRest(parts, named, others) {
 
 /** Epochs without records are not known: the node may have been off. @param {Stretch} epochs @param {Slot[]} slots @returns {Column} */
 export function dutyColumn(epochs, slots) {
-  const { submitted, failed, not_included: absent } = sum(slots);
-  const text = `${count(submitted)} submitted${absent ? ` (${count(absent)} reached no block)` : ""}, ${count(failed)} failed`;
-  return submitted + failed ? { ...epochs, values: [submitted - absent, failed + absent], text } : epochs;
+  const { submitted, failed, not_included: absent, without_payload: empty } = sum(slots);
+  const text = `${count(submitted)} submitted${absent ? ` (${count(absent)} reached no block)` : ""}${empty ? ` (${count(empty)} without payload)` : ""}, ${count(failed)} failed`;
+  return submitted + failed ? { ...epochs, values: [submitted - absent - empty, failed + absent + empty], text } : epochs;
 }
 
 /** @param {Stretch} epochs @param {number[]} times in milliseconds @returns {Column} */

@@ -96,6 +96,7 @@ export interface Inclusion {
   role: string;
   included: number;
   missed: number;
+  without_payload?: number;
   unchecked?: number;
   unconfirmed?: boolean;
   validators: number[];
@@ -140,6 +141,7 @@ export interface Slot {
   running: number;
   not_selected: number;
   not_included?: number;
+  without_payload?: number;
   proposals?: number;
   reasons?: Record<string, number>;
 }
@@ -188,10 +190,17 @@ export interface Epoch {
   is_pending?: boolean;
 }
 
+export interface PayloadLoss {
+  cause: string;
+  leader: number | null;
+}
+
 export interface RewardedBlock {
   slot: number;
   validator_index: number;
   missed_because: string | null;
+  payload_loss?: PayloadLoss;
+  missed_payload_wei?: string;
   reward_gwei: number | null;
   value_wei: string | null;
   promised_wei?: string | null;
@@ -286,7 +295,7 @@ export interface Duty {
   bad_partial_signatures?: number[];
   disagreeing?: number[];
   beacon_answer?: string | null;
-  block?: { origin: string | null; value_wei: string | null } | null;
+  block?: { origin: string | null; value_wei: string | null; payload?: { state: "awaited" | "included" } | ({ state: "lost" } & PayloadLoss) } | null;
   included?: { slot: number } | null;
   warnings?: string[];
 }
@@ -310,7 +319,7 @@ export interface Answers {
 export type Level = "bad" | "watch" | "good" | "none";
 /** One operator over all committees. It is `missing` in so many, of which `blocking` have no quorum; `late` is its worst median in milliseconds, or -1; `lost` is in gwei. */
 export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isJudged: boolean, late: number, lost: number };
-export type Counts = Pick<Slot, "submitted" | "failed" | "running" | "not_included">;
+export type Counts = Pick<Slot, "submitted" | "failed" | "running" | "not_included" | "without_payload">;
 /** The fields of an address. */
 export type Place = Partial<Record<"owner" | "validator" | "slot" | "epochs" | "validators" | "search" | "page" | "range", string | number>>;
 /** What is opened in place of the overview. `load` is called every slot; it may `draw` what it has so far, which says whether the view is still open. */
@@ -319,7 +328,7 @@ export type View = { readonly title: string, load: (draw: () => boolean) => Prom
 export type Stretch = { from: number, to: number };
 /** Without `values` it is not known. */
 export type Column = Stretch & { values?: [number, number], isPartial?: boolean, text?: string };
-export type BlockRow = { slot: number, validator: number, level: Level, outcome: string, value: string, reward: string };
+export type BlockRow = { slot: number, validator: number, level: Level, outcome: string, value: string, reward: string, isWithoutPayload?: boolean };
 /** `isDetail`: only for who looks closer. `isFinding`: also listed at the top. */
 export type Fact = { name: string, text: string, level: Level, isDetail?: boolean, isFinding?: boolean };
 /** `place` is the section that has more. */

@@ -80,9 +80,11 @@ export const isWeak = ({ level }) => level === "bad" || level === "watch";
 
 /** Stands among the reasons for duties that were submitted in vain. */
 export const NO_BLOCK = "reached_no_block";
+/** The same for blocks that are in the chain without their payloads. */
+export const NO_PAYLOAD = "block_without_payload";
 
-/** The duties that failed or reached no block. @param {Counts | undefined} slot */
-export const lostIn = (slot) => (slot?.failed ?? 0) + (slot?.not_included ?? 0);
+/** The duties that failed, reached no block or lost their payload. @param {Counts | undefined} slot */
+export const lostIn = (slot) => (slot?.failed ?? 0) + (slot?.not_included ?? 0) + (slot?.without_payload ?? 0);
 
 /** @param {Counts | undefined} slot @returns {"failed" | "running" | "submitted" | "idle"} */
 export const slotState = (slot) => (lostIn(slot) ? "failed" : slot?.running ? "running" : slot?.submitted ? "submitted" : "idle");
@@ -90,15 +92,15 @@ export const slotState = (slot) => (lostIn(slot) ? "failed" : slot?.running ? "r
 /** @param {Counts | undefined} slot */
 export function slotWords(slot) {
   const parts = /** @type {const} */ (["failed", "running", "submitted"]).flatMap((state) => (slot?.[state] ? `${count(slot[state])} ${state}` : []));
-  return `${parts.join(", ") || "no duty recorded"}${slot?.not_included ? `, of which ${count(slot.not_included)} reached no block` : ""}`;
+  return `${parts.join(", ") || "no duty recorded"}${slot?.not_included ? `, of which ${count(slot.not_included)} reached no block` : ""}${slot?.without_payload ? `, ${count(slot.without_payload)} without payload` : ""}`;
 }
 
 /** Why duties failed, the most frequent reason first, each with its slots, the newest first. @param {Slot[]} slots */
 export function failures(slots) {
   /** @type {Map<string, { reason: string, count: number, slots: number[] }>} */
   const all = new Map();
-  for (const { slot, reasons, not_included: absent } of slots.toSorted((a, b) => b.slot - a.slot)) {
-    for (const [reason, times] of Object.entries({ ...reasons, ...(absent ? { [NO_BLOCK]: absent } : {}) })) {
+  for (const { slot, reasons, not_included: absent, without_payload: empty } of slots.toSorted((a, b) => b.slot - a.slot)) {
+    for (const [reason, times] of Object.entries({ ...reasons, ...(absent ? { [NO_BLOCK]: absent } : {}), ...(empty ? { [NO_PAYLOAD]: empty } : {}) })) {
       const one = all.get(reason) ?? { reason, count: 0, slots: [] };
       all.set(reason, { reason, count: one.count + times, slots: [...one.slots, slot] });
     }
@@ -108,8 +110,8 @@ export function failures(slots) {
 
 /** @param {Slot[]} slots */
 export function sum(slots) {
-  const total = { submitted: 0, failed: 0, running: 0, not_included: 0 };
-  for (const slot of slots) for (const state of /** @type {const} */ (["submitted", "failed", "running", "not_included"])) total[state] += slot[state] ?? 0;
+  const total = { submitted: 0, failed: 0, running: 0, not_included: 0, without_payload: 0 };
+  for (const slot of slots) for (const state of /** @type {const} */ (["submitted", "failed", "running", "not_included", "without_payload"])) total[state] += slot[state] ?? 0;
   return total;
 }
 

@@ -5,7 +5,7 @@
 
 use api_client::Status;
 use health::committee::{Committee, Committees};
-use journal::{BlockFault, DutyRecord, DutyRole, Outcome};
+use journal::{BlockFault, DutyRecord, DutyRole, Outcome, PayloadLoss};
 use prometheus_client::registry::Registry;
 
 use crate::counters::Counters;
@@ -17,11 +17,13 @@ const NOT_CANONICAL: &str = "not_canonical";
 /// it too.
 const COMMITTEE_LEFT: &str = "committee_left";
 
-/// Counts recent proposals that failed here or are not in the chain, and lists their wrong blocks.
+/// Counts recent proposals that failed here or are not in the chain, and lists their lost payloads and
+/// wrong blocks.
 #[derive(Debug, Default)]
 pub(crate) struct MissedProposals {
     failed: u64,
     lost: u64,
+    lost_payloads: Vec<PayloadLoss>,
     faults: Vec<BlockFault>,
 }
 
@@ -35,6 +37,7 @@ impl MissedProposals {
                 && !is_excused;
             self.failed = self.failed.saturating_add(has_failed.into());
             self.lost = self.lost.saturating_add(is_lost.into());
+            self.lost_payloads.extend(record.payload_loss());
             self.faults.extend(record.block.iter().flat_map(|block| &block.faults));
         }
     }
@@ -48,6 +51,12 @@ impl MissedProposals {
         );
         let help = "Blocks of the last 64 slots that were submitted but are not in the chain";
         gauge(registry, "recent_proposals_lost", help, self.lost);
+        let rows = self.lost_payloads.iter().map(|loss| {
+            let leader = loss.leader.map(|leader| leader.to_string()).unwrap_or_default();
+            (vec![("cause", loss.cause.name().to_owned()), ("leader", leader)], 1)
+        });
+        let help = "Blocks of the last 64 slots that are in the chain without their payloads, by cause and by the operator that was to publish them";
+        gauges(registry, "recent_payloads_lost", help, rows);
         let rows = self.faults.iter().map(|fault| {
             let labels = vec![
                 ("leader", fault.leader.to_string()),

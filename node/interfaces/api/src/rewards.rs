@@ -151,7 +151,7 @@ pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
         by("cause", causes),
     );
     let payloads = gwei.missed_payloads_by_cause.iter().filter_map(|(cause, one)| Some((cause, one.gwei?)));
-    let help = "Known execution payload value of missed blocks, not included in lost rewards";
+    let help = "Known value of payloads that are not in the chain, with or without their blocks, not included in lost rewards";
     signed_gauges(registry, "rewards_missed_payloads_gwei", help, by("cause", payloads));
     let mut operators: Vec<_> = gwei.lost_by_operator.into_iter().collect();
     operators.sort_by_key(|(_, lost)| Reverse(*lost));

@@ -34,6 +34,10 @@ pub struct SlotSummary {
     /// Those of `submitted` that reached no block. That is known an epoch after the slot.
     #[serde(default)]
     pub not_included: u64,
+    /// Those of `submitted` that are blocks in the chain without their payloads. That is known two blocks
+    /// later.
+    #[serde(default)]
+    pub without_payload: u64,
     /// Duties that failed.
     pub failed: u64,
     /// Duties that have not ended yet.
@@ -68,6 +72,9 @@ impl SlotSummary {
             }
             if record.reached_no_block() {
                 add(&mut summary.not_included);
+            }
+            if record.outcome == Outcome::Submitted && record.payload_loss().is_some() {
+                add(&mut summary.without_payload);
             }
             match record.outcome {
                 Outcome::Running => add(&mut summary.running),
@@ -150,5 +157,14 @@ mod tests {
         let summary = SlotSummary::of(slot, &records);
         assert_eq!((summary.submitted, summary.not_included), (3, 2));
         assert_eq!((summary.proposals, summary.missed_blocks), (3, 2));
+
+        let payload = Some(journal::PayloadState::Lost(journal::PayloadLoss::WITHHELD));
+        let empty = DutyRecord {
+            included: Some(block),
+            block: Some(Box::new(journal::BlockRecord { payload, ..journal::BlockRecord::default() })),
+            ..record(BeaconRole::Proposer, Outcome::Submitted, "payload_not_included")
+        };
+        let summary = SlotSummary::of(slot, &[empty]);
+        assert_eq!((summary.without_payload, summary.not_included, summary.missed_blocks), (1, 0, 0));
     }
 }

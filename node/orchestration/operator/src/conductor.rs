@@ -64,7 +64,6 @@ use crate::state::ranks::ClusterPriorities;
 use crate::state::registrations::RegistrationCache;
 use crate::state::registry_view::GossipRegistryView;
 use crate::state::subscriptions::GossipSubscriptions;
-use crate::state::urgency::batching_delay;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
@@ -303,7 +302,6 @@ fn build_shared_context(
     clock: &Arc<SlotClock>,
 ) -> Result<(Arc<Context>, Vec<DutyRecord>), StartError> {
     let OperatorInputs { identity, pool, beacon, vault, log, safety, .. } = parts;
-    let slot_millis = clock.slot_millis();
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(ExitTracker::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
@@ -318,10 +316,10 @@ fn build_shared_context(
         .with_beacon_nodes(beacon.clone())
         .with_validator_owners(Arc::clone(&directory))
         .with_pool(identity.is_local().then(|| pool.clone()));
-    let (aggregates, contributions, registering) = start_submission_batchers(beacon, slot_millis);
-    let batch_delay = batching_delay(slot_millis);
+    let (aggregates, contributions, registering) = start_submission_batchers(beacon, clock.times());
+    let batch_delay = clock.times().deferred_batch();
     let worker = RecombineWorker::new(pool.clone());
-    let batch_waits = BatchDelays::new(slot_millis);
+    let batch_waits = BatchDelays::new(clock.times());
     let recombiner = Recombiner::start(worker.clone(), batch_delay);
     let batches = AttestationBatchers::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
     let earlier = read_preference_records(log, &clock.rules().network, clock.slot());
@@ -402,9 +400,12 @@ impl Overview {
         beacon: &BeaconNodes,
         heads: watch::Receiver<Option<SeenHead>>,
     ) -> impl Future<Output = ()> + use<> {
-        let Self { ledger, clock, drops, journal, .. } = self;
-        InclusionTracker::new(Arc::clone(ledger), Arc::clone(clock), drops.clone(), beacon.clone())
-            .run(heads, journal.clone())
+        let Self { ledger, clock, drops, journal, log, .. } = self;
+        InclusionTracker::new(Arc::clone(ledger), Arc::clone(clock), drops.clone(), beacon.clone()).run(
+            heads,
+            journal.clone(),
+            log.clone(),
+        )
     }
 
     /// Creates the monitors, which check the clock, the SSV registry, our validators and our committees once
@@ -425,8 +426,7 @@ impl Overview {
 
     /// Returns the task that measures CPU lag: how long a job waits before it gets to run.
     pub(crate) fn cpu_lag_task(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
-        let slot_millis = self.clock.slot_millis();
-        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
+        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), self.clock.times())
     }
 }
 

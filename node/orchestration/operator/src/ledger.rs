@@ -24,6 +24,7 @@ mod written_off;
 mod wrong_blocks;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
@@ -168,6 +169,20 @@ impl Ledger {
         inner.prune();
     }
 
+    /// Takes back the records of proposals that ended before a restart, so that the chain can still judge
+    /// them. They are in none of the counts of duties.
+    pub(crate) fn restore_proposals(&self, records: Vec<DutyRecord>) {
+        let mut inner = self.inner.lock();
+        for record in records {
+            let DutyRecord { public_key, validator_index, slot, .. } = record;
+            if inner.entry(slot, validator_index, BeaconRole::Proposer).is_none() {
+                let duty =
+                    ValidatorDuty::without_committee(BeaconRole::Proposer, public_key, validator_index, slot);
+                inner.insert(LedgerEntry { record, duty });
+            }
+        }
+    }
+
     /// Applies `change` to every duty record that `scope` selects. To set a duty's outcome, use
     /// [`Self::end_duty`] instead, which also updates the counts of submitted and failed duties.
     pub(crate) fn update_records(&self, scope: DutyScope, change: impl Fn(&mut DutyRecord)) {
@@ -290,6 +305,14 @@ impl Ledger {
         let inner = self.inner.lock();
         let records = inner.slots.get(&slot).into_iter().flatten().map(|entry| &entry.record);
         records.into_iter().any(|record| record.role == DutyRole::Attester && record.included.is_none())
+    }
+
+    /// Returns those of `slots` that have a proposal, ascending.
+    pub(crate) fn proposal_slots(&self, slots: Range<Slot>) -> Vec<Slot> {
+        let has_proposal =
+            |entries: &[LedgerEntry]| entries.iter().any(|entry| entry.record.role == DutyRole::Proposer);
+        let inner = self.inner.lock();
+        inner.slots.range(slots).filter(|(_, entries)| has_proposal(entries)).map(|(slot, _)| *slot).collect()
     }
 
     /// Calls `change` on every duty record of `slot`. Records for which it returns `true` are marked to be

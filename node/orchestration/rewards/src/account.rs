@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::hex::encode_prefixed;
 use beacon::Builder;
-use journal::{BlockRecord, Origin, Wei};
+use journal::{BlockRecord, Origin, PayloadLoss, PayloadState, Wei};
 use types::{Address, OperatorId, Root, Slot, ValidatorIndex};
 
 use crate::causes::Cause;
@@ -62,9 +62,11 @@ impl EpochRecord {
         }
     }
 
-    /// Adds a block whose payment is still to be looked up.
+    /// Adds a block whose payment is to be looked up, unless it is known to have paid nothing.
     pub(crate) fn add_claim(&mut self, claim: Claim) {
-        if let Some(row) = self.entry_of(&claim).and_then(|entry| row_of(entry, claim.slot)) {
+        if let Some(row) = self.entry_of(&claim).and_then(|entry| row_of(entry, claim.slot))
+            && row.received_wei.is_none()
+        {
             row.paid_to = claim.owed.accounts.first().map(encode_prefixed);
             self.claims.push(claim);
         }
@@ -173,7 +175,16 @@ fn build_entry(
         i64::saturating_add,
     );
     estimates.ideal += blocks.value().unwrap_or(0);
-    let mut block_rows: Vec<_> = proposed.iter().map(|one| proposed_row(one, ledger)).collect();
+    let mut block_rows = Vec::new();
+    for block in proposed {
+        let mut row = proposed_row(block, ledger);
+        if let Some(loss) = payload_loss(block, findings, ledger) {
+            note_lost_payload(&mut row, loss, ledger.block(block.header.slot, index));
+            estimates.add_missed_payload(row.missed_payload_wei, Cause::of_payload(loss));
+        }
+        block_rows.push(row);
+    }
+    let is_owed = block_rows.iter().any(|row| row.received_wei.is_none());
     for (slot, _, near) in missed {
         let cause = ledger.proposal_cause(*slot, index, subject);
         let row = missed_row(*slot, index, *near, ledger.block(*slot, index), &cause);
@@ -182,7 +193,7 @@ fn build_entry(
         block_rows.push(row);
     }
     let operators = sorted_operators(subject);
-    let received = if proposed.is_empty() { Figure::Known(0) } else { Figure::Unknown(NOT_ASKED.into()) };
+    let received = if is_owed { Figure::Unknown(NOT_ASKED.into()) } else { Figure::Known(0) };
     let (index, owner) = (index.get(), subject.row.owner);
     Some(Entry {
         index,
@@ -261,6 +272,36 @@ fn proposed_row(proposed: &ProposedBlock, ledger: &Ledger) -> BlockRewards {
     }
 }
 
+/// Why the block's payload is not on the chain, if it is not. The duty's record tells if the beacon nodes do
+/// not.
+fn payload_loss(block: &ProposedBlock, findings: &Findings, ledger: &Ledger) -> Option<PayloadLoss> {
+    let header = &block.header;
+    let Some(is_included) = findings.payloads.get(&header.root) else {
+        let PayloadState::Lost(loss) = ledger.block(header.slot, header.proposer)?.payload? else {
+            return None;
+        };
+        return Some(loss);
+    };
+    let is_self_built = block.payment?.builder == Builder::Own;
+    let loss =
+        if is_self_built { ledger.payload_loss(header.slot, header.proposer) } else { PayloadLoss::WITHHELD };
+    (!is_included).then_some(loss)
+}
+
+/// A self-built block without its payload pays nothing. A builder's bid is paid from its stake all the same,
+/// so only its promise is lost.
+fn note_lost_payload(row: &mut BlockRewards, loss: PayloadLoss, block: Option<&BlockRecord>) {
+    row.payload_loss = Some(loss);
+    if loss == PayloadLoss::WITHHELD {
+        row.missed_payload_wei = row.promised_wei;
+        return;
+    }
+    // Only the leader knows its payload's value; the others estimate it by their own.
+    row.missed_payload_wei = row.value_wei.or_else(|| block?.offers.first()?.value_wei);
+    row.received_wei = Some(Wei(0));
+    row.received_state = State::Known;
+}
+
 /// `near` is a nearby block's reward.
 fn missed_row(
     slot: Slot,
@@ -298,7 +339,7 @@ impl Estimates {
         }
     }
 
-    /// Adds a missed block's payload loss.
+    /// Adds the value of a payload that is not on the chain.
     fn add_missed_payload(&mut self, value: Option<Wei>, Cause { name, operators }: Cause) {
         let lost = value.and_then(|wei| i64::try_from(wei.0 / WEI_PER_GWEI).ok());
         self.missed_payloads_by_cause.entry(name).or_default().add(Payloads::of_one(lost));

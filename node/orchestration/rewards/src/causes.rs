@@ -1,7 +1,7 @@
 //! Derives from the duty ledger why a reward was lost, and which operators were at fault.
 
 use duty::{FailureReason, Warning};
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome, PayloadCause, PayloadLoss};
 use types::{OperatorId, Round, SsvFork};
 
 /// No duty record and no known reason for that; usually this operator was down.
@@ -60,6 +60,15 @@ impl Cause {
             Some(Absence::ShareUnusable) => "share_unusable",
         };
         Self { name: name.to_owned(), operators: Vec::new() }
+    }
+
+    /// The cause for a block that is on the chain without its payload.
+    pub(crate) fn of_payload(PayloadLoss { cause, leader }: PayloadLoss) -> Self {
+        let at_fault = match cause {
+            PayloadCause::Refused | PayloadCause::Unconfirmed | PayloadCause::OfLeader => leader,
+            PayloadCause::NotSigned | PayloadCause::PassedOver | PayloadCause::Withheld => None,
+        };
+        Self { name: cause.name().to_owned(), operators: Vec::from_iter(at_fault) }
     }
 
     pub(crate) fn of(record: &DutyRecord, fork: SsvFork) -> Self {

@@ -95,17 +95,24 @@ pub(crate) struct Findings {
     /// Rewards by expected attester.
     pub votes: BTreeMap<ValidatorIndex, Figure<AttestationPay>>,
     pub blocks: BlockFindings,
+    /// For each of our blocks with a bid, whether the next block builds on its payload; absent if unknown.
+    pub payloads: BTreeMap<Root, bool>,
 }
 
 impl Findings {
     /// Whether a retry could add figures.
     pub(crate) fn has_gaps(&self) -> bool {
-        self.blocks.has_gaps() || self.votes.values().any(Figure::is_unknown)
+        let is_unjudged =
+            |block: &ProposedBlock| block.has_bid && !self.payloads.contains_key(&block.header.root);
+        self.blocks.has_gaps()
+            || self.votes.values().any(Figure::is_unknown)
+            || self.blocks.proposed.iter().any(is_unjudged)
     }
 
     /// Merges the best figures of the same branch.
     pub(crate) fn merged_with(mut self, earlier: &Self) -> Self {
         if self.closing == earlier.closing {
+            self.payloads.extend(&earlier.payloads);
             for (index, vote) in &mut self.votes {
                 if let Some(earlier) = earlier.votes.get(index) {
                     vote.improve(earlier.clone());

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
-use beacon::{BeaconNodes, BlockHeader};
-use types::{Epoch, Slot, ValidatorIndex};
+use beacon::{BeaconNodes, BlockHeader, Builder};
+use types::{Epoch, Root, Slot, ValidatorIndex};
 
 use crate::REWARDS_DELAY;
 use crate::branch::{self, Branch};
@@ -68,8 +68,10 @@ impl<'a> EpochQuery<'a> {
             let estimate = estimate_reward(&nodes, &closing).await;
             blocks.missed.iter_mut().for_each(|(.., near)| *near = near.or(estimate));
         }
+        // Not with the blocks' rewards: the block after an epoch's last may change until now.
+        let payloads = Box::pin(judge_payloads(&nodes, &mut blocks.proposed)).await;
         self.ensure_no_reorg(&nodes, REWARDS_DELAY, &closing).await?;
-        Ok(Findings { closing: closing.root, votes, blocks })
+        Ok(Findings { closing: closing.root, votes, blocks, payloads })
     }
 
     /// Returns the beacon nodes on the trusted branch up to `epoch + later`, and the blocks around its start.
@@ -211,4 +213,36 @@ impl<'a> EpochQuery<'a> {
 async fn estimate_reward(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<i64> {
     let told = nodes.any(RequestKind::Block, |source| source.block_reward(block)).await.ok();
     told.filter(|gwei| (1..=crate::blocks::MAX_BLOCK_REWARD).contains(gwei))
+}
+
+/// Finds out for each block with a bid whether the next block builds on its payload. Reads the bids that are
+/// still missing.
+async fn judge_payloads(nodes: &Nodes<'_>, blocks: &mut [ProposedBlock]) -> BTreeMap<Root, bool> {
+    let mut payloads = BTreeMap::new();
+    for ProposedBlock { header, has_bid, payment, .. } in blocks {
+        let header = &*header;
+        if *has_bid && payment.is_none() {
+            *payment = nodes.any(RequestKind::Body, |source| source.payment(header)).await.ok();
+        }
+        if let Some(hash) = payment.filter(|it| it.builder != Builder::Untold).and_then(|it| it.block_hash)
+            && let Some(built_on) = payload_under_child(nodes, header).await
+        {
+            payloads.insert(header.root, built_on == hash);
+        }
+    }
+    payloads
+}
+
+/// The hash of the payload that the block after `block` builds on.
+async fn payload_under_child(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<Root> {
+    for source in &nodes.sources {
+        nodes.pace.wait_for_window().await;
+        if let Ok(child) = branch::first_from(source, block.slot.next()).await
+            && child.parent == block.root
+            && let Ok(payment) = nodes.pace.ask(source, RequestKind::Body, source.payment(&child)).await
+        {
+            return payment.parent_hash;
+        }
+    }
+    None
 }

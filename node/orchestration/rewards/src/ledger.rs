@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use journal::{BlockRecord, DutyRecord, DutyRole, Outcome};
+use journal::{BlockRecord, DutyRecord, DutyRole, Outcome, PayloadCause, PayloadLoss};
 use types::{Slot, SsvFork, ValidatorIndex};
 
 use crate::causes::{Absence, Cause};
@@ -15,6 +15,8 @@ pub(crate) struct Ledger {
     votes: BTreeMap<ValidatorIndex, DutySummary>,
     sync: BTreeMap<(ValidatorIndex, Slot), DutySummary>,
     proposals: BTreeMap<(Slot, ValidatorIndex), (DutySummary, BlockRecord)>,
+    /// For each proposal, why its payload was lost, should it be self-built and not on the chain.
+    payload_losses: BTreeMap<(Slot, ValidatorIndex), PayloadLoss>,
     /// The validators with a record in the epoch.
     served: BTreeSet<ValidatorIndex>,
 }
@@ -44,6 +46,7 @@ impl Ledger {
             votes: BTreeMap::new(),
             sync: BTreeMap::new(),
             proposals: BTreeMap::new(),
+            payload_losses: BTreeMap::new(),
             served: BTreeSet::new(),
         }
     }
@@ -60,6 +63,7 @@ impl Ledger {
             } else if is_of_epoch && record.role == DutyRole::Proposer {
                 let block = record.block.as_deref().cloned().unwrap_or_default();
                 self.proposals.insert((slot, index), (DutySummary::of(record, fork), block));
+                self.payload_losses.insert((slot, index), PayloadLoss::of_self_built(record));
             // After a reorg there may be two attestations; the included one counts.
             } else if is_of_epoch
                 && record.role == DutyRole::Attester
@@ -95,6 +99,12 @@ impl Ledger {
 
     pub(crate) fn block(&self, slot: Slot, index: ValidatorIndex) -> Option<&BlockRecord> {
         self.proposals.get(&(slot, index)).map(|(_, block)| block)
+    }
+
+    /// Explains the loss of a self-built payload. A node without a record of the duty did not lead it.
+    pub(crate) fn payload_loss(&self, slot: Slot, index: ValidatorIndex) -> PayloadLoss {
+        let of_another = PayloadLoss { cause: PayloadCause::OfLeader, leader: None };
+        self.payload_losses.get(&(slot, index)).copied().unwrap_or(of_another)
     }
 
     /// Cause of a loss; without a record the slot is unknown.

@@ -14,13 +14,8 @@ use beacon::{CallError, NodeName, RewardSource};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use types::Slot;
+use types::rules::{Timetable, whole_millis};
 
-/// Percent of a slot from which requests start: after the last duties of every fork.
-const START_PERCENT: u64 = 78;
-/// Latest start of a slow or untimed request, in percent.
-const SLOW_END_PERCENT: u64 = 82;
-/// Same for a quick request.
-const QUICK_END_PERCENT: u64 = 94;
 /// Lower limit of "slow", for busy machines on chains with very short slots.
 const NEVER_SLOW_MILLIS: u64 = 1_000;
 /// Longest pause: 2^8 epochs (a day).
@@ -125,7 +120,8 @@ impl<'a> Pace<'a> {
         let answer = answer.await;
         let millis = self.calendar.now().saturating_sub(began);
         let mut all = self.timed.lock();
-        if millis > self.percent_of_slot(100 - SLOW_END_PERCENT).max(NEVER_SLOW_MILLIS) {
+        let rest_of_slot = self.slot_millis.saturating_sub(whole_millis(self.times().slow_rewards_until()));
+        if millis > rest_of_slot.max(NEVER_SLOW_MILLIS) {
             let slow = all.get(&key).map_or(0, |it| it.slow);
             let rests_until = self.slot().saturating_add(self.slots_per_epoch << slow.min(MAX_DOUBLINGS));
             all.insert(key, ResponseTime { millis, slow: slow.saturating_add(1), rests_until });
@@ -146,14 +142,17 @@ impl<'a> Pace<'a> {
     /// Milliseconds to wait before checking again; `None` if a request taking `expected` ms may start now.
     pub(crate) fn wait(&self, expected: Option<u64>, yielded: &mut u32) -> Option<u64> {
         let now = self.calendar.now();
-        let (next, into, first) =
-            (now / self.slot_millis + 1, now % self.slot_millis, self.percent_of_slot(START_PERCENT));
+        let times = self.times();
+        let next = now / self.slot_millis + 1;
+        let into = now % self.slot_millis;
+        let first = whole_millis(times.rewards_from());
         if into < first {
             return Some(first - into);
         }
         let fits = expected.map_or(0, |millis| self.slot_millis.saturating_sub(millis.saturating_mul(2)));
         // In the last slot of an epoch beacon nodes prepare the state of the next.
-        if into < fits.clamp(self.percent_of_slot(SLOW_END_PERCENT), self.percent_of_slot(QUICK_END_PERCENT))
+        if into
+            < fits.clamp(whole_millis(times.slow_rewards_until()), whole_millis(times.quick_rewards_until()))
             && !next.is_multiple_of(self.slots_per_epoch)
         {
             if !self.has_duties || *yielded >= MAX_YIELDED_SLOTS || !self.calendar.may_propose(Slot(next)) {
@@ -164,8 +163,8 @@ impl<'a> Pace<'a> {
         Some(self.slot_millis - into + first)
     }
 
-    const fn percent_of_slot(&self, hundredths: u64) -> u64 {
-        self.slot_millis * hundredths / 100
+    fn times(&self) -> Timetable {
+        Timetable::new(Duration::from_millis(self.slot_millis))
     }
 
     fn slot(&self) -> Slot {

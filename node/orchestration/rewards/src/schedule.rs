@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Context;
 use beacon::BeaconNodes;
@@ -67,7 +66,7 @@ async fn record_rewards(host: &Arc<dyn Host>, books: &Books) {
     let mut work = BTreeMap::<Epoch, EpochProgress>::new();
     let (mut first, mut seen, mut has_failed) = (books.first(), None, false);
     loop {
-        sleep(Duration::from_millis(network.slot_millis() / 2)).await;
+        sleep(network.times().rewards_pause()).await;
         pace.wait_for_window().await;
         if !host.is_ready() {
             continue;

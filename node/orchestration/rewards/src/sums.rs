@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use journal::{Origin, Wei};
+use journal::{Origin, PayloadLoss, Wei};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Epoch;
@@ -126,9 +126,10 @@ pub struct Amounts {
     pub lost_by_cause: BTreeMap<String, i64>,
     /// Lost rewards attributed to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
-    /// The payload value of missed blocks, by cause; not included in lost rewards.
+    /// The value of payloads that are not on the chain, with or without their blocks, by cause; not included
+    /// in lost rewards.
     pub missed_payloads_by_cause: BTreeMap<String, Payloads>,
-    /// The payload value of missed blocks attributed to operators.
+    /// The value of such payloads that is attributed to operators.
     pub missed_payloads_by_operator: BTreeMap<u64, Payloads>,
 }
 
@@ -275,6 +276,13 @@ pub struct BlockRewards {
     /// The owner's fee recipient at which `received_wei` arrived, 0x-hex; null if unknown.
     #[serde(default)]
     pub paid_to: Option<String>,
+    /// Why the chain has the block without its payload. Absent for any other block.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payload_loss: Option<PayloadLoss>,
+    /// An estimate of what that cost: the fees of a self-built payload, or what a builder only promised.
+    /// Absent if it is unknown, or without `payload_loss`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_payload_wei: Option<Wei>,
 }
 
 impl State {

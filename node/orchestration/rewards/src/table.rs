@@ -180,9 +180,14 @@ fn epoch_checks(one: &EpochRewards) -> Cell {
 fn block(one: &BlockRewards) -> (Vec<Cell>, Vec<Cell>) {
     let (told, nothing) =
         ([amount(one.reward_gwei), wei(one.value_wei)], [amount(Some(0)), wei(Some(Wei(0)))]);
-    let (facts, estimates, promised, reward_state, state) = match &one.missed_because {
-        None => (told, nothing, one.promised_wei, one.reward_state, "proposed".to_owned()),
-        Some(why) => (nothing, told, Some(Wei(0)), State::Known, format!("missed: {why}")),
+    let (facts, estimates, promised, reward_state, state) = match (&one.missed_because, one.payload_loss) {
+        (None, None) => (told, nothing, one.promised_wei, one.reward_state, "proposed".to_owned()),
+        (None, Some(loss)) => {
+            let leader = loss.leader.map(|leader| format!(" (operator {leader})")).unwrap_or_default();
+            let state = format!("without payload: {}{leader}", loss.cause.name());
+            (told, [amount(Some(0)), wei(one.missed_payload_wei)], one.promised_wei, one.reward_state, state)
+        }
+        (Some(why), _) => (nothing, told, Some(Wei(0)), State::Known, format!("missed: {why}")),
     };
     let address = |hex: &Option<String>| hex.as_deref().map_or(Cell::Unknown, text);
     let origin = one.origin.map_or(Cell::Unknown, |origin| text(origin.name()));

@@ -437,6 +437,68 @@ async fn a_missed_block_without_a_reward_to_compare_with_has_no_estimate() {
     assert_eq!(earned_and_ideal(&world.rewards().await)[1], Some((-48, 2_069)));
 }
 
+/// Gives our block of slot 19 a bid of this builder. The next block, after an empty slot, builds on the
+/// payload of the slot `builds_on`.
+fn with_bids(world: &World, builder: u64, builds_on: u8) {
+    for (slot, parent, builds_on) in [(19, 16, 16), (21, 19, builds_on)] {
+        let bid = json!({ "fee_recipient": Address::repeat_byte(7), "builder_index": builder, "value": "3",
+            "execution_payment": "4", "block_hash": root(slot), "parent_block_hash": root(builds_on) });
+        let body = json!({ "signed_execution_payload_bid": { "message": bid } });
+        let block = json!({ "message": { "slot": slot, "parent_root": root(parent), "body": body } });
+        world.node.on(&format!("/eth/v1/beacon/blinded_blocks/{}", root(slot)), data(block));
+    }
+}
+
+#[tokio::test]
+async fn a_self_built_block_without_its_payload_has_paid_nothing_and_names_the_cause() {
+    for (leader, failure, cause, blamed) in [
+        (1, Some("submission_refused"), "payload_refused", Some(1)),
+        (1, None, "payload_passed_over", None),
+        (2, None, "payload_of_leader", Some(2)),
+    ] {
+        let mut world = World::new().await;
+        let block = BlockRecord {
+            root: Some(root(19)),
+            value_wei: Some(Wei(9_000_000_000)),
+            proposed_by: Some(OperatorId(leader)),
+            ..BlockRecord::default()
+        };
+        world.records[3] =
+            DutyRecord { block: Some(block.into()), ..record(BeaconRole::Proposer, 1, 19, failure) };
+        with_bids(&world, u64::MAX, 16);
+        let all = world.rewards().await;
+        let sums = &all.validators[0].sums;
+        let gwei = sums.gwei.clone().unwrap();
+        let fees = Payloads::of_one(Some(9));
+        assert_eq!(gwei.missed_payloads_by_cause, [(cause.to_owned(), fees)].into());
+        assert_eq!(gwei.missed_payloads_by_operator, blamed.map(|id| (id, fees)).into_iter().collect());
+        assert_eq!((gwei.blocks, sums.received_wei, sums.parts.payments.known), (1_000, Some(Wei(0)), 1));
+        assert_eq!((all.blocks[0].received_wei, &all.blocks[0].missed_because), (Some(Wei(0)), &None));
+        let table = crate::RewardTable::by_block(&all).to_string();
+        assert!(table.contains(&format!("without payload: {cause}")), "{table}");
+
+        with_bids(&world, u64::MAX, 19);
+        let whole = world.rewards().await.validators.remove(0).sums;
+        assert!(whole.gwei.unwrap().missed_payloads_by_cause.is_empty());
+        assert_eq!(whole.received_wei, None, "the execution client has to tell");
+    }
+}
+
+#[tokio::test]
+async fn a_builder_without_its_payload_still_owes_its_bid_and_a_node_that_was_down_sees_the_loss() {
+    let mut world = World::new().await;
+    world.records.remove(3);
+    for (builder, cause, lost, received) in
+        [(5, "payload_withheld", Some(4), None), (u64::MAX, "payload_of_leader", None, Some(Wei(0)))]
+    {
+        with_bids(&world, builder, 16);
+        let sums = world.rewards().await.validators.remove(0).sums;
+        let gwei = sums.gwei.unwrap();
+        assert_eq!(gwei.missed_payloads_by_cause, [(cause.to_owned(), Payloads::of_one(lost))].into());
+        assert_eq!((sums.received_wei, gwei.missed_payloads_by_operator.len()), (received, 0));
+    }
+}
+
 #[tokio::test]
 async fn the_chain_tells_an_observer_of_a_block_and_keeps_a_promise_apart() {
     let mut world = World::new().await;

@@ -19,6 +19,8 @@ types::named_enum! {
         NoNextBlock => "no_next_block",
         /// The block was proposed, and is not in the canonical chain.
         NotCanonical => "not_canonical",
+        /// The block is in the canonical chain, but its payload is not.
+        PayloadNotIncluded => "payload_not_included",
         /// It is unknown whether the duty's signed message was included on chain, because this node did not
         /// check every block that could include it.
         NotChecked => "not_checked",
@@ -56,6 +58,7 @@ impl Warning {
             | Self::WrongTarget
             | Self::NoNextBlock
             | Self::NotCanonical
+            | Self::PayloadNotIncluded
             | Self::NotChecked
             | Self::Reassigned => true,
             Self::UnderObservation
@@ -90,8 +93,11 @@ impl Warning {
             Self::NotCanonical => {
                 "The block was submitted, but the canonical chain has a different block at that slot, or none."
             }
+            Self::PayloadNotIncluded => {
+                "The block is on the chain, but the next block does not build on its payload. A self-built block then pays no fees. A builder still pays its bid if the block had enough attestations, but not what it only promised."
+            }
             Self::NotChecked => {
-                "The node did not check every block that could include the duty: it was busy, was started later, or its beacon node did not return the block."
+                "The node did not check every block that could include the duty or its block's payload: it was busy, was started later, or its beacon node did not return the block."
             }
             Self::Reassigned => {
                 "A reorg changed the epoch's duties after this one was scheduled: on the canonical chain the validator has a different assignment, so this attestation cannot be included."
@@ -140,6 +146,7 @@ impl Warning {
             Self::NotCanonical => {
                 "Check when the block was submitted. A late block can be orphaned by the next one: check proposals.delay_ms, the relay, and who delayed the round."
             }
+            Self::PayloadNotIncluded => "The record names the cause, and who was to publish the payload.",
             Self::NotChecked => {
                 "Nothing, if it is rare. If it happens often, `capstan status` shows whether the node is overloaded or its beacon node fails."
             }

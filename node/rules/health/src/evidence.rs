@@ -7,8 +7,8 @@ use types::Slot;
 use crate::Reason;
 
 /// Flags that some beacon nodes need to report liveness.
-pub const LIVENESS_FLAGS: &str =
-    "Teku has to be started with --beacon-liveness-tracking-enabled, Grandine with --track-liveness";
+pub const LIVENESS_FLAGS: &str = "Teku has to be started with --beacon-liveness-tracking-enabled, Grandine with --track-liveness; with Nimbus, \
+     add a beacon node of another client";
 
 /// Text for the log and, after a count, for the status.
 pub const MOVED_WAIT: &str = "moved validators wait for the chain: it lacks blocks or does not justify, so their former operators may \

@@ -957,6 +957,14 @@ reasons! {
         says: ("submitted duties reach no block: {missed} of the last {judged} {duties}, of {}", name_validators(validators)),
         remedy: "`capstan duty SLOT` shows when each was submitted. If that was in time, check the beacon nodes' peers and heads, and for a block the relay.",
     }
+    /// Recent blocks are on the chain without their payloads.
+    "payloads_not_included" PayloadsNotIncluded { missed: u64, judged: u64, validators: Vec<u64>, slot: Slot, why: String, leaders: Vec<OperatorId> } => {
+        // No obstacle, and nothing explains it: it tells of the past, and the payload is mostly another's.
+        is: Note, fault: NotKnown, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("blocks are on the chain without their payloads: {missed} of the last {judged}, of {}; in slot {slot}, {why}", name_validators(validators)),
+        remedy: "`capstan duty SLOT` names the cause, and who was to publish the payload.",
+    }
     /// Validators that came from other operators wait until the chain shows no sign of a split.
     "moved_validators_wait" MovedValidatorsWait { count: usize } => {
         // No obstacle: any owner can move a validator here, and another machine would wait as well.
@@ -1060,7 +1068,9 @@ impl Reason {
     /// The operators that it blames.
     #[must_use]
     pub fn operators(&self) -> Vec<OperatorId> {
-        if let Self::OthersHoldUpDuties { operators, .. } = self {
+        if let Self::OthersHoldUpDuties { operators, .. }
+        | Self::PayloadsNotIncluded { leaders: operators, .. } = self
+        {
             operators.clone()
         } else {
             self.committee().map(Committee::silent).unwrap_or_default()

@@ -1,6 +1,6 @@
 //! Every type of event, with its data. The comments here are the descriptions in the schemas.
 
-use journal::{DutyRole, Flaw, Origin, Wei};
+use journal::{DutyRole, Flaw, Origin, PayloadLoss, Wei};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::Value;
@@ -59,6 +59,7 @@ facts! {
     "proposal.made" ProposalMade(Proposal) "A beacon node accepted a validator's block."
     #[expect(dead_code, reason = "it is made from the stored duty.missed")]
     "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. A duty.missed event accompanies it."
+    "proposal.payload_lost" ProposalPayloadLost(LostPayload) "A validator's block is in the chain, but its payload is not."
     "proposal.wrong" ProposalWrong(WrongBlock) "A leader proposed a block on a wrong parent, or one that does not pay the owner."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's latest attestations: at least two, over 8 slots or more."
     "operator.back" OperatorBack(Attendance) "A silent operator is participating again."
@@ -222,6 +223,16 @@ pub(crate) struct Proposal {
     pub origin: Option<Origin>,
     /// The block's fee recipient: before Gloas a builder usually sets its own address. Null on an observer.
     pub fee_recipient: Option<Account>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct LostPayload {
+    #[serde(flatten)]
+    pub duty: Duty,
+    #[serde(flatten)]
+    pub loss: PayloadLoss,
+    /// The operator that reports it; null on an observer.
+    pub operator: Option<OperatorId>,
 }
 
 #[derive(Serialize, JsonSchema)]

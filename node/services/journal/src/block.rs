@@ -4,6 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{Address, OperatorId, Root};
 
+use crate::payload::PayloadState;
+
 /// An amount of wei, as a decimal number in a string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(into = "String", try_from = "String")]
@@ -80,8 +82,8 @@ pub struct BlockFault {
     pub fee_recipient: Option<Address>,
 }
 
-/// The block of a proposal. All fields except `offers` and `faults` describe the block that the committee
-/// signed, and are null until then.
+/// The block of a proposal. All fields except `offers`, `faults` and `payload` describe the block that the
+/// committee signed, and are null until then.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BlockRecord {
@@ -113,6 +115,10 @@ pub struct BlockRecord {
     /// there were none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<BlockFault>,
+    /// Whether the chain has the block's payload too. Absent before Gloas, and while the block is not known
+    /// to be on the chain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload: Option<PayloadState>,
 }
 
 impl BlockRecord {

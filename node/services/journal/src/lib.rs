@@ -12,6 +12,7 @@
 mod block;
 pub mod figures;
 mod log;
+mod payload;
 mod record;
 mod selection;
 mod steps;
@@ -20,6 +21,7 @@ mod waited;
 pub use block::{BlockFault, BlockRecord, Flaw, Offer, Origin, Wei};
 pub use figures::Figures;
 pub use log::{Committer, DutyLog, EndListener, LogError};
+pub use payload::{PayloadCause, PayloadLoss, PayloadState};
 pub use record::{DutyRecord, DutyRole, Outcome};
 pub use selection::Selection;
 pub use steps::{

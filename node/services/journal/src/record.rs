@@ -11,6 +11,7 @@ use types::{
 };
 
 use crate::block::BlockRecord;
+use crate::payload::{PayloadLoss, PayloadState};
 use crate::steps::{Heard, Inclusion, Micros, RoundSpan, StartCause, quorum_time};
 use crate::waited::Waited;
 
@@ -157,7 +158,8 @@ pub struct DutyRecord {
     /// The names of the duty's warnings; see REASONS.md.
     #[serde(default)]
     pub warnings: Vec<String>,
-    /// For a proposal: the block and its value. Absent until there is a block, and on an observer.
+    /// For a proposal: the block and its value. Absent until there is a block. An observer knows only
+    /// its `payload`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block: Option<Box<BlockRecord>>,
     /// For proposer preferences: what the committee has signed, in the form of the beacon API. Absent until
@@ -179,6 +181,21 @@ impl DutyRecord {
     #[must_use]
     pub fn reached_no_block(&self) -> bool {
         self.warnings.iter().any(|name| name == "not_included" || name == "not_canonical")
+    }
+
+    /// What the chain did with the payload of the duty's block.
+    #[must_use]
+    pub fn payload(&self) -> Option<PayloadState> {
+        self.block.as_ref()?.payload
+    }
+
+    /// Why the chain has the duty's block without its payload, if it does.
+    #[must_use]
+    pub fn payload_loss(&self) -> Option<PayloadLoss> {
+        match self.payload()? {
+            PayloadState::Lost(loss) => Some(loss),
+            PayloadState::Awaited | PayloadState::Included => None,
+        }
     }
 
     /// Stores the beacon nodes' latest response, truncated.

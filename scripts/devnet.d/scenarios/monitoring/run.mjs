@@ -53,8 +53,8 @@ const STEP_SECONDS = 3;
 const OPTIONAL_PANELS = /signer|group|^Losses/i;
 /** The alerts that this network cannot give. deploy/tests/alerts.yml has them. */
 const WITHOUT_CAUSE = [
-  // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences.
-  /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing)/,
+  // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences or payloads of their own.
+  /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing|Payload)/,
   // An operator's beacon nodes are proxies of one node, so they have the same blocks.
   /^CapstanBeaconNode(OtherBranch|Behind)$/,
   // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.

@@ -85,3 +85,8 @@ test("duties that differ in nothing but microseconds are told of once", () => {
   const failed = (index) => undecided({ proposals: { 1: index }, prepares: { 1: index, 2: 5 } }, { validator_index: index });
   assert.equal(stories([failed(1), failed(2)], {}).length, 1);
 });
+
+test("a submitted block without its payload has a story", () => {
+  const [story] = stories([submitted({ role: "proposer", block: { payload: { state: "lost", cause: "payload_passed_over", leader: 2 } } })], {});
+  assert.equal(story.title, "block of validator 11: in the chain without its payload: published, but the next block passed it over");
+});

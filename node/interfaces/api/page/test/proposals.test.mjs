@@ -20,3 +20,16 @@ test("a new block is in the chain only once it was seen there", () => {
   assert.deepEqual(told({ included: { slot: 1 }, warnings: ["not_canonical"] }), ["bad", "submitted, but not in the chain", "", ""]);
   assert.deepEqual(told({ outcome: "failed", reason: "not_decided" }), ["bad", "missed: not decided", "", ""]);
 });
+
+test("a block without its payload is a loss, and a builder's bid is not", () => {
+  const loss = { cause: "payload_of_leader", leader: 3 };
+  const outcome = "in the chain without its payload: it was operator 3's to publish";
+  const rewarded = (changes) => cells(rewardedRow({ slot: 1, validator_index: 2, missed_because: null, reward_gwei: 4e7, value_wei: "20000000000000000", missed_payload_wei: "1000000000000000", ...changes }));
+  assert.deepEqual(rewarded({ origin: "local", received_wei: "0", payload_loss: loss }), ["bad", outcome, "0.001000 ETH lost", "0.040000 ETH"]);
+  const withheld = { origin: "builder", payload_loss: { cause: "payload_withheld", leader: null } };
+  assert.equal(rewarded(withheld)[2], "0.020000 ETH offered, 0.001000 ETH lost");
+  assert.equal(rewarded({ ...withheld, received_wei: "20000000000000000" })[2], "0.020000 ETH, 0.001000 ETH lost");
+  const recorded = (payload) => cells(recordedRow({ slot: 1, validator_index: 2, outcome: "submitted", included: { slot: 1 }, block: { payload } }));
+  assert.deepEqual(recorded({ state: "lost", ...loss }), ["bad", outcome, "", "not read yet"]);
+  assert.equal(recorded({ state: "awaited" })[1], "in the chain; its payload is not known yet");
+});

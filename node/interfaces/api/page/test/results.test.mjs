@@ -12,6 +12,8 @@ test("what the chain did comes before what this node did", () => {
     [{ included, outcome: "failed", reason: "not_decided" }, "watch", "in the block of slot 8, although it failed here: not decided"],
     [{ warnings: ["not_included"] }, "bad", "submitted, but in no block"],
     [{ role: "proposer", included, warnings: ["not_canonical"] }, "bad", "submitted, but not in the chain"],
+    [{ role: "proposer", included, block: { payload: { state: "lost", cause: "payload_withheld" } } }, "bad", "in the chain without its payload: the builder withheld it or was late"],
+    [{ role: "proposer", included, block: { payload: { state: "awaited" } } }, "none", "in the chain; its payload is not known yet"],
     [{ role: "sync_committee", warnings: ["no_next_block"] }, "none", "submitted; the next slot has no block"],
     [{ warnings: ["not_checked"] }, "none", "submitted; not every block was checked"],
     [{}, "none", "submitted; not seen in a block yet"],

@@ -77,8 +77,11 @@ impl NodeView for Troubled {
             fee_recipient: None,
         };
         let faults = vec![fault(2, Flaw::Parent, false), fault(3, Flaw::FeeRecipient, true)];
+        let loss =
+            journal::PayloadLoss { cause: journal::PayloadCause::OfLeader, leader: Some(OperatorId(3)) };
+        let payload = matches!(slot.get(), 30 | 96).then_some(journal::PayloadState::Lost(loss));
         let block = matches!(slot.get(), 30 | 95 | 96)
-            .then(|| Box::new(BlockRecord { faults, ..BlockRecord::default() }));
+            .then(|| Box::new(BlockRecord { faults, payload, ..BlockRecord::default() }));
         let reason = (slot == Slot(91)).then(|| "committee_left".to_owned());
         Ok(vec![DutyRecord { role, outcome, reason, warnings, block, ..record(slot) }])
     }
@@ -128,6 +131,7 @@ async fn each_trouble_has_its_metric() {
         "capstan_journal_failed 1",
         "capstan_recent_proposals_failed 1",
         "capstan_recent_proposals_lost 1",
+        "capstan_recent_payloads_lost{cause=\"payload_of_leader\",leader=\"3\"} 1",
         "capstan_proposals_failed_total 2",
         "capstan_proposals_lost_at_finality_total 3",
         "capstan_beacon_node_ready{node=\"a\"} 0",

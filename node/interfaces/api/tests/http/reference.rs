@@ -25,12 +25,13 @@ Those that start with `ssv_` have the Go node's names.
 ";
 
 /// The labels of the metrics that have no series in these scrapes.
-const WITHOUT_SERIES: [(&str, &[&str]); 10] = [
+const WITHOUT_SERIES: [(&str, &[&str]); 11] = [
     ("capstan_events_backlog", &["subscriber"]),
     ("capstan_events_dead_letters", &["subscriber"]),
     ("capstan_events_delivered", &["subscriber"]),
     ("capstan_events_left_out", &["subscriber"]),
     ("capstan_operator_participation_percent", &["operator"]),
+    ("capstan_recent_payloads_lost", &["cause", "leader"]),
     ("capstan_recent_wrong_blocks", &["flaw", "leader", "signed"]),
     ("capstan_validator_slashed", &["validator"]),
     ("ssv_duty_scheduler_slot_ticker_delay_duration_seconds", &["ssv_runner_role"]),

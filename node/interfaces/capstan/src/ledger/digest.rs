@@ -240,7 +240,9 @@ const HEADER: [&str; 8] = ["slot", "duty", "validator", "outcome", "sent", "acce
 
 fn cells(record: &DutyRecord) -> [String; 8] {
     let reason = record.reason.iter().map(String::as_str);
-    let why: Vec<&str> = reason.chain(record.warnings.iter().map(String::as_str)).collect();
+    let payload_cause = record.payload_loss().map(|loss| loss.cause.name());
+    let why: Vec<&str> =
+        reason.chain(record.warnings.iter().map(String::as_str)).chain(payload_cause).collect();
     [
         record.slot.to_string(),
         record.role.name().to_owned(),

@@ -57,5 +57,17 @@ from `under_observation` on are about this node, and can accompany any outcome.
     for warning in Warning::ALL {
         let _ = writeln!(page, "| `{}` | {} | {} |", warning.name(), warning.description(), warning.advice());
     }
+    page += "
+## Lost payloads
+
+A record with the warning `payload_not_included` has one of these causes in `block.payload`. Each operator tells what it knows, so only the
+leader can say why its own payload was lost.
+
+| Cause | What happened | What to do |
+|---|---|---|
+";
+    for cause in journal::PayloadCause::ALL {
+        let _ = writeln!(page, "| `{}` | {} | {} |", cause.name(), cause.description(), cause.advice());
+    }
     page
 }

@@ -8,7 +8,7 @@ use std::fmt::{self, Display};
 
 use common::words::{list, named};
 use duty::{DutyPhase, FailureReason, Warning};
-use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, StartCause};
+use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, PayloadState, StartCause};
 use serde::Serialize;
 use types::{CommitteeId, OperatorId, Slot};
 
@@ -233,6 +233,16 @@ fn write_inclusion(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Resu
         let judged: Vec<String> = parts.iter().filter_map(right).collect();
         let judged = if judged.is_empty() { String::new() } else { format!("; {}", judged.join(", ")) };
         writeln!(f, "  Included in the block at slot {}{distance}{judged}.", included.slot)?;
+    }
+    match record.payload() {
+        Some(PayloadState::Awaited) => {
+            writeln!(f, "  Whether its payload is on the chain is not known yet.")?
+        }
+        Some(PayloadState::Included) => writeln!(f, "  Its payload is on the chain too.")?,
+        Some(PayloadState::Lost(loss)) => {
+            writeln!(f, "  PAYLOAD LOST, {}: {loss}. {}", loss.cause.name(), loss.cause.advice())?;
+        }
+        None => {}
     }
     if record.outcome == Outcome::Submitted
         && record.included.is_none()

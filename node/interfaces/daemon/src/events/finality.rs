@@ -127,6 +127,7 @@ mod tests {
                 attestations: vec![],
                 sync_seats: vec![],
                 exits: vec![],
+                bid: None,
             });
             std::future::ready(Ok(all.find(|one| id == one.root.into() || id == one.slot.into())))
         };

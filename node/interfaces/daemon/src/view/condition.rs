@@ -85,6 +85,7 @@ pub(crate) mod tests {
             role: journal::DutyRole::SyncCommittee,
             included: 0,
             missed: 0,
+            lost_payloads: Vec::new(),
             unchecked: 21,
             validators: Vec::new(),
             is_unconfirmed: true,

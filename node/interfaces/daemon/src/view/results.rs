@@ -21,6 +21,7 @@ pub(super) fn inclusion(role: &operator::RoleInclusion) -> api::Inclusion {
         role: role.role.name().to_owned(),
         included: role.included,
         missed: role.missed,
+        without_payload: role.without_payload(),
         unchecked: role.unchecked,
         unconfirmed: role.is_unconfirmed,
         validators: role.validators.iter().take(LISTED_VALIDATORS).map(|index| index.get()).collect(),

@@ -14,6 +14,7 @@
 //!
 //! A record is finalized an epoch after its slot; a duty that was submitted but not seen gets a warning.
 
+use beacon::Bid;
 use duty::Warning;
 use journal::{DutyRecord, DutyRole, Figures, Inclusion, Outcome};
 use types::beacon::AttestationData;
@@ -34,6 +35,7 @@ pub(crate) struct Block {
     pub sync_seats: Vec<bool>,
     /// The validators whose voluntary exits the block includes.
     pub exits: Vec<ValidatorIndex>,
+    pub bid: Option<Bid>,
 }
 
 /// An aggregate attestation included in a block.
@@ -225,9 +227,13 @@ impl InclusionCheck<'_> {
 
     /// Returns an "included in this block" result without warnings if `is_in` is `true`.
     fn result_if_included(&self, is_in: bool) -> Option<InclusionResult> {
-        is_in
-            .then(|| InclusionResult { included: Some(inclusion_in_block(self.block)), warnings: Vec::new() })
+        is_in.then(|| included_in(self.block))
     }
+}
+
+/// Returns the result for a duty without votes that is in `block`.
+pub(crate) const fn included_in(block: &Block) -> InclusionResult {
+    InclusionResult { included: Some(inclusion_in_block(block)), warnings: Vec::new() }
 }
 
 /// Returns the record of a duty's inclusion in `block`. Whether its head, target and source votes are correct
@@ -243,6 +249,9 @@ pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     if is_gone {
         record.included = None;
         record.micros.included = None;
+        if let Some(block) = &mut record.block {
+            block.payload = None;
+        }
         record.warnings.retain(|name| !is_inclusion_warning(name));
     }
     is_gone

@@ -1,7 +1,8 @@
 //! Checks every canonical block for the inclusion of our duties, and finalizes their records an epoch later.
 //!
 //! An orphaned proposal is reported sooner, once [`LOST_AFTER_BLOCKS`] blocks have been built without it. For
-//! an included proposal, [`payments`] checks who received the fees.
+//! an included proposal, [`payloads`] checks that the chain has its payload too, and [`payments`] who
+//! received the fees.
 //!
 //! This work is the first to be skipped under load: blocks are checked one at a time, and no duty waits for
 //! it.
@@ -10,16 +11,16 @@
 //! head. Older blocks are skipped and counted, and the affected duties get a warning. Beacon committees are
 //! cached for the [`CACHED_COMMITTEE_SLOTS`] slots that were fetched last.
 
+mod payloads;
 mod payments;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use std::time::Duration;
 
 use beacon::{Aggregate, BeaconNodes, BlockVotes, Payout};
 use duty::Warning;
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{DutyLog, DutyRecord, DutyRole, Outcome};
 use tokio::sync::watch;
 use types::beacon::AttestationElectra;
 use types::preset::{ByPreset, Preset};
@@ -41,11 +42,8 @@ const CACHED_COMMITTEE_SLOTS: usize = 8;
 /// Number of slots after a duty by which all of its messages have normally arrived. Late changes to the
 /// duty's record, such as message arrival times, are written to the journal only after this delay.
 const SETTLE_SLOTS: u64 = 2;
-/// The check of a new head block for our duties is delayed by 1/24 of a slot. Attestation duties start on the
-/// same head event, and should get the beacon node and the CPU first.
-const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
-/// Our proposed block counts as orphaned once this many later blocks have been built without it. One is not
-/// enough, since the block that skipped ours may itself be reorged out.
+/// Our block, or its payload, counts as lost once this many later blocks have been built without it. One is
+/// not enough, since the block that skipped it may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
 /// A source of the blocks and beacon committees needed to check whether our duties were included on chain.
@@ -108,6 +106,7 @@ impl From<BlockVotes> for Block {
             attestations: found.attestations.into_iter().map(BlockAttestation::from).collect(),
             sync_seats: found.sync_seats,
             exits: found.exits,
+            bid: found.bid,
         }
     }
 }
@@ -144,6 +143,7 @@ pub(crate) struct InclusionTracker<B> {
     drops: DropCounters,
     clock: Arc<SlotClock>,
     window: CanonicalChain,
+    headers: payloads::Headers,
     /// Cached beacon committees by slot, the most recently fetched first.
     committees: VecDeque<(Slot, Committees)>,
     /// The records of duties up to this slot have been finalized.
@@ -159,6 +159,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             drops,
             clock,
             window: CanonicalChain::default(),
+            headers: payloads::Headers::default(),
             committees: VecDeque::new(),
             closed: None,
             unchecked: payments::UncheckedPayments::new(),
@@ -166,12 +167,19 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     /// Checks each new head block for our duties, until the sender of head events is dropped.
-    pub(crate) async fn run(mut self, mut heads: watch::Receiver<Option<SeenHead>>, journal: JournalWriter) {
+    pub(crate) async fn run(
+        mut self,
+        mut heads: watch::Receiver<Option<SeenHead>>,
+        journal: JournalWriter,
+        log: DutyLog,
+    ) {
+        // Read when the next slot begins, so that it also has a proposal of the slot of the start.
+        let mut unread = Some(log);
         loop {
             let next = self.clock.slot_start_ms(self.clock.next_slot());
             tokio::select! {
                 changed = heads.changed() => {
-                    tokio::time::sleep(Duration::from_millis(self.clock.slot_millis() / HEAD_DELAY_SLOT_DIVISOR)).await;
+                    tokio::time::sleep(self.clock.times().inclusion_delay()).await;
                     let newest = *heads.borrow_and_update();
                     match (changed, newest) {
                         (Ok(()), Some(head)) => self.on_head(head.slot, head.block).await,
@@ -180,13 +188,23 @@ impl<B: BlockSource> InclusionTracker<B> {
                     }
                 }
                 _ = self.clock.try_sleep_until(next) => {
-                    self.recheck_payments().await;
-                    for (slot, committee) in self.on_slot(self.clock.slot()) {
+                    let now = self.clock.slot();
+                    if let Some(log) = unread.take() {
+                        self.restore_proposals(log, now).await;
+                    }
+                    for (slot, committee) in self.begin_slot(now).await {
                         journal.queue_write(slot, committee);
                     }
                 }
             }
         }
+    }
+
+    /// Does the work of each slot. Returns the (slot, committee) pairs to write to the journal.
+    async fn begin_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
+        self.judge_payloads(now).await;
+        self.recheck_payments().await;
+        self.on_slot(now)
     }
 
     /// Checks whether a new head block, or any block between it and the last known one, includes our duties.
@@ -196,6 +214,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
         let before = self.window.tip_slot();
         let new = self.fetch_new_blocks(root).await;
+        new.iter().for_each(|block| self.headers.add(block));
         let Some(oldest) = new.last() else {
             return self.drops.add(DropReason::BlockNotSeen, 1);
         };

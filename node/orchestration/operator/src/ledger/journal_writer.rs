@@ -1,8 +1,8 @@
 //! Writes ledger records to the on-disk journal in the background, so that no duty waits for it.
 //!
 //! A committee's duties end in quick succession, so changes are collected and written at fixed times in the
-//! slot ([`WRITE_AT_TWELFTHS`]), however many committees there are. A backlog is written in batches, so that
-//! its size does not decide the node's memory.
+//! slot ([`Timetable::journal_writes_at`]), however many committees there are. A backlog is written in
+//! batches, so that its size does not decide the node's memory.
 //!
 //! After a storage error the records are retried with the next write, because the next start would flag a
 //! record that is still stored as running as failed. Records whose write fails because of a bug are dropped
@@ -21,18 +21,15 @@ use journal::{DutyLog, DutyRecord, LogError};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
+use types::rules::Timetable;
 use types::{CommitteeId, Slot};
 
-use crate::clock::unix_millis;
 use crate::ledger::Ledger;
 
 /// Maximum number of (slot, committee) pairs whose duty records wait to be written to the journal.
 const MAX_QUEUED_WRITES: usize = 4096;
 /// Maximum number of (slot, committee) pairs whose duty records are written in one database commit.
 const MAX_WRITES_PER_COMMIT: usize = 1024;
-/// When duty records are written to the journal, in twelfths of a slot: shortly after duties are scheduled,
-/// after attestations are due, and after aggregates are due.
-const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
 /// How long to batch journal writes if there is no slot clock to schedule them by.
 const DEFAULT_DELAY: Duration = Duration::from_secs(1);
 /// How long to batch journal writes while the host is short of CPU time. Most duty records are then written
@@ -152,17 +149,14 @@ impl JournalWriter {
 /// Returns the time until the next scheduled journal write.
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return DEFAULT_DELAY };
-    let into_slot = unix_millis().saturating_sub(clock.slot_start_ms(clock.slot()));
-    Duration::from_millis(millis_until_write(into_slot, clock.slot_millis()))
+    time_until_write(clock.time_into(clock.slot()), clock.times())
 }
 
-/// Returns the milliseconds until the next scheduled journal write, when `into_slot` milliseconds of the slot
-/// have passed.
-fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {
-    let of_two_slots =
-        WRITE_AT_TWELFTHS.into_iter().chain(WRITE_AT_TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
-    let mut times = of_two_slots.map(|twelfth| slot_millis.saturating_mul(twelfth) / 12);
-    times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
+/// Returns the time until the next scheduled journal write, when `into_slot` of the slot has passed.
+fn time_until_write(into_slot: Duration, times: Timetable) -> Duration {
+    let writes = times.journal_writes_at();
+    let mut of_two_slots = writes.into_iter().chain(writes.map(|time| time.saturating_add(times.slot())));
+    of_two_slots.find(|time| *time > into_slot).unwrap_or_default().saturating_sub(into_slot)
 }
 
 /// Waits up to `timeout` for a request to flush the journal. Returns the request, or `None` if none came.
@@ -334,7 +328,10 @@ mod tests {
 
     #[test]
     fn whenever_records_change_they_are_written_at_three_times_of_a_slot() {
-        let times = (0..12_000).map(|changed| (changed + millis_until_write(changed, 12_000)) % 12_000);
+        let timetable = Timetable::new(Duration::from_secs(12));
+        let changes = (0..12_000).map(Duration::from_millis);
+        let times =
+            changes.map(|changed| (changed + time_until_write(changed, timetable)).as_millis() % 12_000);
         assert_eq!(times.collect::<BTreeSet<_>>(), BTreeSet::from([1_000, 5_000, 9_000]));
     }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use duty::Warning;
 use health::Reason;
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome, PayloadLoss, PayloadState};
 use types::{CommitteeId, Slot, ValidatorIndex};
 
 use super::Ledger;
@@ -50,6 +50,8 @@ pub struct RoleInclusion {
     pub included: u64,
     /// Duties that reached no block.
     pub missed: u64,
+    /// The blocks among `included` whose payloads are not on the chain, oldest first.
+    pub lost_payloads: Vec<(Slot, ValidatorIndex, PayloadLoss)>,
     /// Duties for which the node could not look into every block.
     pub unchecked: u64,
     /// The validators whose misses are more than bad luck, ascending.
@@ -71,6 +73,29 @@ impl RoleInclusion {
             validators: self.validators.iter().map(|index| index.get()).collect(),
         })
     }
+
+    /// Counts the blocks that are on the chain without their payloads.
+    #[must_use]
+    pub fn without_payload(&self) -> u64 {
+        u64::try_from(self.lost_payloads.len()).unwrap_or(u64::MAX)
+    }
+
+    /// Returns the cause to report for blocks without their payloads. It explains the newest.
+    #[must_use]
+    pub fn payload_reason(&self) -> Option<Reason> {
+        let (slot, _, newest) = self.lost_payloads.last()?;
+        let validators: BTreeSet<_> = self.lost_payloads.iter().map(|(_, index, _)| index.get()).collect();
+        let leaders: BTreeSet<_> =
+            self.lost_payloads.iter().filter_map(|(.., loss)| loss.other_leader()).collect();
+        Some(Reason::PayloadsNotIncluded {
+            missed: self.without_payload(),
+            judged: self.included,
+            validators: Vec::from_iter(validators),
+            slot: *slot,
+            why: newest.to_string(),
+            leaders: Vec::from_iter(leaders),
+        })
+    }
 }
 
 /// The duties of one committee or validator.
@@ -88,10 +113,11 @@ struct Tally {
 
 impl Tally {
     fn add(&mut self, record: &DutyRecord, is_judged: bool) {
-        self.has_included |= record.included.is_some();
+        let is_included = record.included.is_some() && record.payload() != Some(PayloadState::Awaited);
+        self.has_included |= is_included;
         if !is_judged {
-            self.has_pending |= record.included.is_none();
-        } else if record.included.is_some() {
+            self.has_pending |= !is_included;
+        } else if is_included {
             self.included = self.included.saturating_add(1);
         } else if record.reached_no_block() {
             self.missed = self.missed.saturating_add(1);
@@ -106,9 +132,12 @@ impl Rule {
     /// Judges the records up to the slot `last`. Returns `None` if no record tells of this role.
     fn judge<'a>(&self, records: impl Iterator<Item = &'a DutyRecord>, last: Slot) -> Option<RoleInclusion> {
         let mut tallies = BTreeMap::<(CommitteeId, Option<ValidatorIndex>), Tally>::new();
-        for record in
-            records.filter(|record| record.role == self.role && record.outcome == Outcome::Submitted)
-        {
+        let mut lost_payloads = Vec::new();
+        // The leader's duty fails if its payload is refused, although its block is on the chain.
+        let is_out = |record: &DutyRecord| record.outcome == Outcome::Submitted || record.payload().is_some();
+        for record in records.filter(|record| record.role == self.role && is_out(record)) {
+            lost_payloads
+                .extend(record.payload_loss().map(|loss| (record.slot, record.validator_index, loss)));
             // A validator attests too seldom to be judged alone.
             let validator = (self.role != DutyRole::Attester).then_some(record.validator_index);
             tallies.entry((record.committee_id, validator)).or_default().add(record, record.slot <= last);
@@ -123,6 +152,7 @@ impl Rule {
             role: self.role,
             included,
             missed,
+            lost_payloads,
             unchecked,
             validators,
             is_unconfirmed,

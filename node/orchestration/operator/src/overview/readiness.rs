@@ -25,6 +25,7 @@ impl Status {
         reasons.extend(self.own_failures_problem());
         reasons.extend(self.peer_failures_problem());
         reasons.extend(self.inclusion.iter().filter_map(RoleInclusion::reason));
+        reasons.extend(self.inclusion.iter().filter_map(RoleInclusion::payload_reason));
         reasons.extend(self.committee_problems());
         reasons
     }
@@ -297,6 +298,7 @@ mod tests {
             role: journal::DutyRole::SyncCommittee,
             included: 0,
             missed: 9,
+            lost_payloads: Vec::new(),
             unchecked: 0,
             validators,
             is_unconfirmed: true,

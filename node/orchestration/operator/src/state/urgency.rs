@@ -1,8 +1,6 @@
 //! How urgent a duty's work is. [`Urgency::of`] alone decides that. The crypto pool, the validation queues,
 //! the signing throttle, the batches and the outbox only read its answer.
 
-use std::time::Duration;
-
 use duty::Stage;
 use types::RunnerRole;
 
@@ -83,11 +81,6 @@ impl Urgency {
     pub(crate) fn outbox_queue(self) -> usize {
         2 * usize::from(self.is_throttled()) + usize::from(self.pace == Pace::Deferrable)
     }
-}
-
-/// Returns how long deferrable work is collected into one batch: 1/120 of a slot (100 ms of 12 s).
-pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
-    Duration::from_millis(slot_millis / 120)
 }
 
 #[cfg(test)]

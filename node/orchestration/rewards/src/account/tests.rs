@@ -26,6 +26,7 @@ fn findings(earned: i64) -> Findings {
         closing: Root::ZERO,
         votes: [(ONE, Figure::Known(AttestationPay { earned, ideal: Some(4) }))].into(),
         blocks,
+        payloads: BTreeMap::new(),
     }
 }
 

@@ -184,8 +184,8 @@ impl Client {
                 return Some(json!({ "message": { "payload": payload? } }));
             }
             ("blocks", true) => {
-                let bid =
-                    json!({ "parent_block_hash": root(3, block.builds_on), "block_hash": root(3, slot) });
+                let bid = json!({ "parent_block_hash": root(3, block.builds_on), "block_hash": root(3, slot),
+                    "fee_recipient": types::Address::ZERO, "builder_index": u64::MAX, "value": 0, "execution_payment": 0 });
                 body["signed_execution_payload_bid"] = json!({ "message": bid });
             }
             ("blocks", false) => body["execution_payload"] = payload?,

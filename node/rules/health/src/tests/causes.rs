@@ -60,6 +60,8 @@ fn a_second_cause_is_not_taken_for_a_consequence_of_the_first() {
         (full(false), example(JournalFailed)),
         (example(BeaconUnavailable), example(Overloaded)),
         (example(BeaconUnavailable), example(NoPeers)),
+        (example(BeaconUnavailable), example(PayloadsNotIncluded)),
+        (example(PayloadsNotIncluded), example(DutiesNotIncluded)),
         (example(BeaconUnavailable), too_old(Awaited::Settings)),
         (clock(2_000), too_old(Awaited::StalledClient)),
         (clock(-30_000), too_old(Awaited::Block)),

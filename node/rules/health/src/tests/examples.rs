@@ -164,6 +164,14 @@ pub(super) fn example(code: Code) -> Reason {
         C::DutiesNotIncluded => {
             R::DutiesNotIncluded { duties: "attestations", missed: 7, judged: 9, validators: vec![4, 5] }
         }
+        C::PayloadsNotIncluded => R::PayloadsNotIncluded {
+            missed: 1,
+            judged: 2,
+            validators: vec![4],
+            slot: types::Slot(70),
+            why,
+            leaders: operators(&[3]),
+        },
         C::MovedValidatorsWait => R::MovedValidatorsWait { count },
         C::NewcomersLivenessUnknown => R::NewcomersLivenessUnknown,
         C::DoppelgangerNewcomers => R::DoppelgangerNewcomers { watched, alive },

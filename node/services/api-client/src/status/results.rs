@@ -28,6 +28,9 @@ pub struct Inclusion {
     pub included: u64,
     /// Duties that reached no block.
     pub missed: u64,
+    /// Those of `included` that are blocks without their payloads.
+    #[serde(default)]
+    pub without_payload: u64,
     /// Duties for which the node could not look into every block, as when its beacon nodes give none.
     pub unchecked: u64,
     /// Whether a committee or validator has submitted duties of which none is known to be in a block.

@@ -1,4 +1,4 @@
-//! Reads a block's proposer, parent, attestations and sync committee participation.
+//! Reads a block's proposer, parent, bid, attestations and sync committee participation.
 //!
 //! It uses the blinded block, which has all of that without transactions, as a Gloas block does anyway. The
 //! beacon committees of its attestations are fetched separately. The block root is computed from the
@@ -77,6 +77,20 @@ pub struct BlockVotes {
     pub sync_seats: Vec<bool>,
     /// Validators that exit in it.
     pub exits: Vec<ValidatorIndex>,
+    /// Its bid, from Gloas on.
+    pub bid: Option<Bid>,
+}
+
+/// What a block's bid says of its own payload and of the one before.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bid {
+    /// The hash of the payload that is to follow the block.
+    pub block_hash: Root,
+    /// The hash of the payload that it builds on. The parent's payload is on the chain only if it is this
+    /// one.
+    pub parent_block_hash: Root,
+    /// Whether the proposer is to publish the payload, rather than a builder.
+    pub is_self_built: bool,
 }
 
 impl BeaconNodes {
@@ -250,7 +264,14 @@ fn votes_of<P: Preset>(
             let decode = |one: &AttestationGloas<P>| AttestationElectra::from_ssz_bytes(&one.as_ssz_bytes());
             let malformed = |error: DecodeError| CallError::Malformed(format!("{error:?}"));
             let attestations = block.message.body.attestations.iter().map(|one| decode(one).map(electra));
+            let bid = &block.message.body.signed_execution_payload_bid.message;
+            let bid = Bid {
+                block_hash: bid.block_hash,
+                parent_block_hash: bid.parent_block_hash,
+                is_self_built: bid.is_self_built(),
+            };
             of!(block, attestations.collect::<Result<_, _>>().map_err(malformed)?)
+                .map(|votes| BlockVotes { bid: Some(bid), ..votes })
         }
         SignedProposal::Capella(_)
         | SignedProposal::Deneb(_)
@@ -279,5 +300,6 @@ fn collect_votes<B: BlockBody, P: Preset>(
         attestations,
         sync_seats: sync.sync_committee_bits.iter().collect(),
         exits: exits.iter().map(|exit| exit.message.validator_index).collect(),
+        bid: None,
     }
 }

@@ -56,8 +56,8 @@ impl VoteRewards {
 /// The attestation rewards of one epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AttestationRewards {
-    /// Rewards of a perfect attestation, by effective balance in gwei. Prysm and Teku omit balances above 32
-    /// ETH.
+    /// Rewards of a perfect attestation, by effective balance in gwei. Grandine, Nimbus and Prysm give only
+    /// the balances of the validators in the request.
     pub ideal: BTreeMap<u64, VoteRewards>,
     /// Actual rewards by validator, omitting validators reported with conflicting values.
     pub earned: BTreeMap<ValidatorIndex, VoteRewards>,
@@ -189,7 +189,8 @@ impl RewardSource {
         };
         let mut paid = BTreeMap::new();
         for part in parts {
-            // Nimbus returns a row per seat. A node that ignores the list returns all members each time.
+            // Nimbus before 26.12.1 returns a row per seat. A node that ignores the list returns all members
+            // each time.
             let mut sums = BTreeMap::<_, i64>::new();
             for one in part {
                 let sum = sums.entry(ValidatorIndex(one.validator_index.0)).or_default();

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::OpenProposal;
 use crate::event::{FinalAt, Stored};
-use crate::facts::{Duty, Fact, MissedDuty, Proposal, WrongBlock};
+use crate::facts::{Duty, Fact, LostPayload, MissedDuty, Proposal, WrongBlock};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
@@ -33,7 +33,11 @@ impl Committer for DutyEvents {
     fn commit(&self, batch: Batch<JournalTable>, records: &[&DutyRecord]) -> Result<(), LogError> {
         let done = self.log.transact_with(batch, |transaction| {
             self.log.report_interruption(transaction, records)?;
-            records.iter().try_for_each(|record| self.report(transaction, record))
+            for record in records {
+                self.report(transaction, record)?;
+                self.report_payload(transaction, record)?;
+            }
+            Ok(())
         });
         match done {
             Ok(()) => Ok(()),
@@ -102,6 +106,29 @@ impl DutyEvents {
             }
         }
         Ok(())
+    }
+
+    /// Reports a block without its payload for any outcome, and reverts that after a reorg.
+    fn report_payload(
+        &self,
+        transaction: &mut Transaction<'_>,
+        record: &DutyRecord,
+    ) -> Result<(), EventsError> {
+        let DutyRecord { slot, role, committee_id, validator_index, own_operator: operator, .. } = *record;
+        if role != DutyRole::Proposer {
+            return Ok(());
+        }
+        let reporter = operator.unwrap_or_default();
+        let id = self
+            .log
+            .id(format_args!("proposal.payload_lost:{reporter}:{slot}:{committee_id}:{validator_index}"));
+        let loss = record.payload_loss();
+        if let Some(loss) = loss {
+            let fact = Fact::ProposalPayloadLost(LostPayload { duty: self.duty(record), loss, operator });
+            let event = Stored::new(id.clone(), &fact)?;
+            transaction.append(&Stored { final_at: Some(FinalAt::Time(event.time)), ..event })?;
+        }
+        transaction.set_reverted(&id, loss.is_none())
     }
 
     /// Reports wrong blocks for any outcome: they are found both during and after the duty.

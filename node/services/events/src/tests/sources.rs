@@ -89,6 +89,27 @@ fn a_proposal_tells_its_value_and_recipient_where_they_are_known() {
 }
 
 #[test]
+fn a_lost_payload_is_reported_once_and_follows_reorgs() {
+    use journal::{PayloadCause, PayloadLoss, PayloadState};
+
+    let journal = Journal::new();
+    let lost = PayloadState::Lost(PayloadLoss { cause: PayloadCause::OfLeader, leader: Some(OperatorId(2)) });
+    for state in [PayloadState::Awaited, lost, lost, PayloadState::Included, lost] {
+        let block = BlockRecord { payload: Some(state), ..BlockRecord::default() };
+        let record = DutyRecord { block: Some(Box::new(block)), ..record(5, "proposer", "submitted") };
+        duty_log(&journal).write([&record]).unwrap();
+    }
+    assert_eq!(
+        journal.kinds(),
+        ["proposal.made", "proposal.payload_lost", "event.reverted", "event.restored"]
+    );
+    let events = journal.all();
+    assert_eq!(json!([events[1].data["cause"], events[1].data["leader"]]), json!(["payload_of_leader", 2]));
+    assert_eq!(super::schemas::schema_problem(&events), "");
+    assert!(final_kinds(&journal).is_empty());
+}
+
+#[test]
 fn each_fault_of_a_block_is_reported_once_with_its_leader() {
     let (owner, stranger) = (Address::repeat_byte(0xaa), Address::repeat_byte(0xbb));
     let faults = [

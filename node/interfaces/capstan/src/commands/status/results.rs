@@ -30,11 +30,13 @@ fn write_lines(
     titles.zip(lines).try_for_each(|(title, line)| writeln!(f, "{title:12}{line}"))
 }
 
-fn inclusion(Inclusion { role, included, missed, unchecked, unconfirmed, validators }: &Inclusion) -> String {
+fn inclusion(of_role: &Inclusion) -> String {
+    let Inclusion { role, included, missed, without_payload, unchecked, unconfirmed, validators } = of_role;
     let judged = included.saturating_add(*missed);
     let parts = [
         (judged > 0).then(|| format!("{included} of the last {judged}")),
         (*missed > 0).then(|| format!("{missed} in NO BLOCK")),
+        (*without_payload > 0).then(|| format!("{without_payload} WITHOUT PAYLOAD")),
         (*unchecked > 0).then(|| format!("{unchecked} NOT CHECKED")),
         (*unconfirmed && validators.is_empty()).then(|| "NOT KNOWN YET for some validators".to_owned()),
     ];
@@ -103,6 +105,7 @@ mod tests {
         status.inclusion = vec![
             Inclusion { role: "attester".into(), unchecked: 3, unconfirmed: true, ..Inclusion::default() },
             Inclusion { role, included: 2, missed: 17, validators: vec![4], ..Inclusion::default() },
+            Inclusion { role: "proposer".into(), included: 3, without_payload: 1, ..Inclusion::default() },
         ];
         status.committees = [("unknown".to_owned(), 1), ("working".to_owned(), 2)].into();
         let earned = |(asset, amount): (&str, &str)| Earned { asset: asset.into(), amount: amount.into() };
@@ -111,6 +114,7 @@ mod tests {
         let expected = "
 included    attester: 3 NOT CHECKED, NOT KNOWN YET for some validators
             sync_committee: 2 of the last 19, 17 in NO BLOCK
+            proposer: 3 of the last 3, 1 WITHOUT PAYLOAD
 sync seats  now, until 1970-01-01T00:02:00.000Z: validators 4,5
             next, from 1970-01-01T00:02:00.000Z: none
 committees  1 NOT KNOWN YET, 2 working

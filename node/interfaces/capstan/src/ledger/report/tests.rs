@@ -277,3 +277,20 @@ fn a_wrong_block_names_its_leader_and_whom_it_pays() {
         assert!(text.contains(words), "{text}");
     }
 }
+
+#[test]
+fn a_block_tells_what_became_of_its_payload() {
+    use journal::{BlockRecord, PayloadCause, PayloadLoss, PayloadState};
+
+    let loss = PayloadLoss { cause: PayloadCause::OfLeader, leader: Some(OperatorId(3)) };
+    for (state, words) in [
+        (PayloadState::Awaited, "is not known yet"),
+        (PayloadState::Included, "Its payload is on the chain too"),
+        (PayloadState::Lost(loss), "PAYLOAD LOST, payload_of_leader: only the leader"),
+        (PayloadState::Lost(loss), "that was operator 3"),
+    ] {
+        let block = Some(Box::new(BlockRecord { payload: Some(state), ..BlockRecord::default() }));
+        let text = told(vec![DutyRecord { role: DutyRole::Proposer, block, ..submitted(7) }]);
+        assert!(text.contains(words), "{text}");
+    }
+}

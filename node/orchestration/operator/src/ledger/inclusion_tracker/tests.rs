@@ -1,5 +1,7 @@
 //! Chains of blocks against the ledger.
 
+mod payloads;
+
 use std::collections::HashMap;
 use std::sync::Mutex;
 
@@ -26,6 +28,8 @@ const EPOCH: u64 = 8;
 #[derive(Default)]
 struct Shelf {
     blocks: HashMap<Root, Block>,
+    /// The block that it does not give for now.
+    unreadable: Mutex<Option<Root>>,
     committees: Option<Committees>,
     /// What every payload does, once one is given.
     paid: Mutex<Option<Paid>>,
@@ -34,7 +38,8 @@ struct Shelf {
 
 impl BlockSource for Arc<Shelf> {
     async fn fetch_block(&self, root: Root) -> Option<Block> {
-        let found = self.blocks.get(&root).cloned();
+        let found =
+            self.blocks.get(&root).filter(|_| *self.unreadable.lock().unwrap() != Some(root)).cloned();
         self.asked.lock().unwrap().push(format!("block {}", found.as_ref()?.slot));
         found
     }

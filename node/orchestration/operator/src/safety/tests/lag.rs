@@ -4,6 +4,7 @@ use std::sync::{Arc, Barrier};
 use std::time::Duration;
 
 use journal::DutyLog;
+use types::rules::Timetable;
 
 use super::log::Log;
 use crate::ledger::journal_writer::JournalWriter;
@@ -20,7 +21,7 @@ async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is
     }
     let journal = JournalWriter::start(Arc::default(), DutyLog::open(folder.path()).unwrap());
     let guards = Arc::new(SafetyState::default());
-    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, 12_000));
+    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, Timetable::PUBLIC));
 
     // A sample takes a pause of 3 s, and the 4 s after which the job is given up.
     let mut seen = Vec::new();
