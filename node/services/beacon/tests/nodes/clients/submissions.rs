@@ -171,11 +171,11 @@ pub async fn a_block_is_built_and_published(client: &str) {
     let built =
         nodes.produce_block(&beacon::BlockRequest::new(Slot(SLOT), SignatureBytes([3; 96]))).await.unwrap();
     let signed = built.proposal.sign(GOOD);
-    nodes.publish_block(&signed).await.unwrap();
+    publish(&nodes, &signed).await.unwrap();
     assert_eq!(node.seen(PATH_PUBLISH)[0].body, signed.as_ssz_bytes());
 
     // Every operator but the one that built a block publishes it blinded, and has no payload for it.
     let blinded = AnyProposedBlock::of_ssz(PresetName::Minimal, BeaconFork::Electra, true, BLINDED_SSZ);
-    nodes.publish_block(&blinded.unwrap().sign(GOOD)).await.unwrap_err();
+    publish(&nodes, &blinded.unwrap().sign(GOOD)).await.unwrap_err();
     assert_not_blamed(&nodes);
 }
