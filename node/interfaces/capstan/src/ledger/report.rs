@@ -236,7 +236,7 @@ fn write_inclusion(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Resu
     }
     match record.payload() {
         Some(PayloadState::Awaited) => {
-            writeln!(f, "  Whether its payload is on the chain is not known yet.")?
+            writeln!(f, "  Whether its payload is on the chain is not known yet.")?;
         }
         Some(PayloadState::Included) => writeln!(f, "  Its payload is on the chain too.")?,
         Some(PayloadState::Lost(loss)) => {

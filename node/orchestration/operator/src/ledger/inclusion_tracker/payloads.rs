@@ -94,8 +94,9 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.headers.0.retain(|_, block| block.slot >= oldest);
         let mut slots = self.ledger.proposal_slots(Slot(judged.start)..now);
         slots.retain(|slot| self.has_bid(*slot));
-        let Some(first) = slots.first() else { return };
-        let branch = self.fetch_branch(*first).await;
+        // After a start there is nothing to judge by until the first head.
+        let Some((first, tip)) = slots.first().zip(self.window.block_at(Slot(u64::MAX))) else { return };
+        let branch = self.fetch_branch(tip, *first).await;
         for slot in slots {
             let is_overdue = now >= slot.saturating_add(self.clock.slots_per_epoch() / 2);
             let micros = self.clock.micros_into_slot(slot, unix_micros());
@@ -132,9 +133,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.clock.rules().forks_at(slot).beacon.is_gloas()
     }
 
-    /// Returns the branch of the head back to the slot `first`, as far as its blocks can be fetched now.
-    async fn fetch_branch(&mut self, first: Slot) -> Vec<Block> {
-        let Some(tip) = self.window.block_at(Slot(u64::MAX)) else { return Vec::new() };
+    /// Returns the branch from `tip` back to the slot `first`, as far as its blocks can be fetched now.
+    async fn fetch_branch(&mut self, tip: Root, first: Slot) -> Vec<Block> {
         for _ in 0..MAX_WALK_BACK_BLOCKS {
             let known = self.headers.branch(tip, first);
             let Some(oldest) = known.first().filter(|oldest| oldest.slot > first) else { break };

@@ -231,6 +231,8 @@ async fn a_proposal_from_before_a_restart_is_judged() {
         ] {
             let mut tracker = tracker_of(branches());
             tracker.restore_proposals(log.clone(), Slot(130)).await;
+            tracker.begin_slot(Slot(130)).await;
+            assert_eq!(warnings(&tracker.ledger, 102), "", "before the first head");
             assert_eq!(follow(&mut tracker, branch, 130..=131).await, [(Slot(102), COMMITTEE)]);
             assert_eq!(verdict(&tracker, 102), expected);
             assert_eq!(tracker.ledger.duty_counts(), crate::DutyCounts::default());
