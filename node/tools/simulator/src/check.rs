@@ -6,6 +6,7 @@ mod checkpoints;
 mod exemptions;
 mod leaders;
 mod overload;
+mod payloads;
 mod premises;
 mod second_signer;
 
@@ -21,7 +22,7 @@ use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::invariants::Invariant;
 use crate::invariants::possible::Owed;
-use crate::scenario::{Change, Choice, Fault, Kind, Reorg, Scenario, Setup};
+use crate::scenario::{Change, Choice, Fault, Kind, Publisher, Reorg, Scenario, Setup};
 use crate::search::{Search, seeds_with};
 use crate::{executor, fixture, history, injection, laws, theory};
 
@@ -57,7 +58,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 50] = [
+const NEEDS: [(&str, &[&str]); 53] = [
     ("other-instance-justifies", &["OtherInstance"]),
     ("second-request-outwaits-go-nodes", &["BeaconSwitched", "Silent", r#""Go""#]),
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
@@ -100,13 +101,16 @@ const NEEDS: [(&str, &[&str]); 50] = [
     ("second-registration-signs", &["IgnoredRegistration"]),
     ("early-messages-dropped", &[r#""clock_ms":-"#]),
     ("slot-begun-by-a-fast-clock", &["OldGo"]),
-    ("last-round-times-out", &[r#""building_ms":1500"#]),
+    ("last-round-times-out", &[r#""building_ms":2000"#]),
     ("first-round-left-by-the-timer", &[r#""building_ms":1"#]),
     ("old-parent-signed", &["BeaconStalled"]),
     ("wrong-payee-proposed", &["BeaconSwitched", r#""gloas": "Never""#]),
     ("stranger-in-a-bid-signed", &["PaysStranger"]),
     ("preferences-sent-once", &["BeaconRestart"]),
     ("next-proposers-kept", &["reorg"]),
+    ("payload-sent-with-its-block", &["Nimbus", r#""builds_locally":true"#]),
+    ("payload-before-the-import", &["Teku", r#""builds_locally":true"#]),
+    ("payload-waits-for-a-hung-node", &["Hung", r#""builds_locally":true"#]),
     (
         "payload-left-to-the-leader",
         &[r#""building_ms":1"#, r#""builds_locally":true"#, r#""gloas": "Never""#],
@@ -115,7 +119,7 @@ const NEEDS: [(&str, &[&str]); 50] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 25] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 26] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -141,6 +145,7 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a leader that is back leads again", &leaders::leads_again),
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
         ("blocks are owed and judged as worked out on paper", &blocks::fates),
+        ("payloads are owed and judged as worked out on paper", &payloads::fates),
         ("overloaded operators attest late, also through Go nodes", &overload::recovery),
         ("a second signer is not joined, and without the rule it is", &|| {
             second_signer::holds_and_is_needed(search)
@@ -206,7 +211,7 @@ fn validation(fixtures: &Path) -> Result<()> {
     let sound = fixture::read(&fixtures.join("exit-not-repeated.json"))?;
     const REMOVAL: Change = Change { slot: 2, validator: 1, to: None, undone: None };
     type Mistake = fn(&mut Scenario);
-    let mistakes: [(Mistake, &str); 13] = [
+    let mistakes: [(Mistake, &str); 14] = [
         (|it| it.incidents[0].operators.push(5), "operators must"),
         (|it| it.incidents[0].operators.clear(), "operators must"),
         (|it| it.links.loss_percent = 101, "loss_percent"),
@@ -218,6 +223,7 @@ fn validation(fixtures: &Path) -> Result<()> {
         (|it| it.registry = vec![REMOVAL, Change { slot: 1, ..REMOVAL }], "order"),
         (|it| it.setups = vec![Setup::default()], "each setup"),
         (|it| it.setups = vec![Setup { operator: 1, clock_ms: 501, ..Setup::default() }], "clock_ms"),
+        (|it| it.publishers = vec![Publisher::default()], "each publisher"),
         (|it| it.reorg = Some(Reorg { slot: 4, former: None }), "a reorg must"),
         (|it| it.new_recipient = Some(0), "new_recipient"),
     ];
@@ -275,7 +281,7 @@ fn shrinking(search: Search) -> Result<()> {
 
 /// Any change of the product shifts the schedule, so each fixture runs with other noise too. One that is named after a defect must fail with it.
 fn fixtures_pass(folder: &Path) -> Result<()> {
-    for defect in injection::defects().filter(|defect| defect.rule == "blocks") {
+    for defect in injection::defects().filter(|defect| ["blocks", "payloads"].contains(&defect.rule)) {
         ensure!(folder.join(defect.name).with_extension("json").exists(), "{} has no fixture", defect.name);
     }
     for path in fixture::all(folder)? {
@@ -349,6 +355,10 @@ fn first_seeds(search: Search) -> Result<()> {
     ensure!(
         possible.map(|(_, count)| count).sum::<u64>() * 3 >= found.totals.blocks.values().sum(),
         "fewer than a third of the proposals were possible blocks, so little was asked of them"
+    );
+    ensure!(
+        found.totals.count_payloads(|it| it.is_owed && it.had_outage) >= 20,
+        "fewer than 20 payloads were owed beside a beacon node that hung or was down"
     );
     premises::risks_are_run(&found.totals)?;
     found.totals.check_exemptions()

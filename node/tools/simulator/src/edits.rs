@@ -31,8 +31,8 @@ pub struct Switch {
     pub go: &'static str,
 }
 
-/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block. It proposes a stalled head,
-/// and changes rounds however slow it is.
+/// The Go node's rounds of a block last as long as its version has them, and it takes no part in them before it has its own block. It
+/// proposes a stalled head, and changes rounds however slow it is.
 pub const GO_SWITCHES: &[Switch] = &[
     Switch {
         file: "orchestration/operator/src/committee/effects.rs",
@@ -102,6 +102,16 @@ pub const PROBES: &[Probe] = &[
         file: "services/vault/src/served.rs",
         after: "let job = |&Request { signer, ref message }: &Request| {",
         call: "signer_asked(message, self.chain_rules())",
+    },
+    Probe {
+        file: "rules/duty/src/runner/post.rs",
+        after: "let contents = Box::new(payload.clone().sign(signature));",
+        call: "payload_signed(contents.signed_execution_payload_envelope.message.beacon_block_root)",
+    },
+    Probe {
+        file: "orchestration/operator/src/ledger.rs",
+        after: "ValidatorDuty::without_committee(BeaconRole::Proposer, public_key, validator_index, slot);",
+        call: "proposal_restored(slot, validator_index)",
     },
     Probe {
         file: "rules/duty/src/waiting.rs",
@@ -421,6 +431,14 @@ pub const DEFECTS: &[Defect] = &[
         file: "orchestration/operator/src/committee/submit.rs",
         sound: "!error.is_refused()",
         broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "vote-not-submitted-again",
+        rule: "liveness",
+        file: "orchestration/operator/src/committee/resubmit.rs",
+        sound: "again.is_empty()",
+        broken: "true",
         is_masked: false,
     },
     Defect {
@@ -784,6 +802,38 @@ pub const DEFECTS: &[Defect] = &[
         file: "orchestration/operator/src/state/duty_cache.rs",
         sound: "cached.proposers.invalidate(next, &[current])",
         broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "payload-sent-with-its-block",
+        rule: "payloads",
+        file: "services/beacon/src/ask/publication.rs",
+        sound: "timeout_at(last_call, may_have_block.notified()).await",
+        broken: "Ok(())",
+        is_masked: false,
+    },
+    Defect {
+        name: "payload-sent-with-its-block",
+        rule: "payloads",
+        file: "services/beacon/src/ask/publication.rs",
+        sound: "node.send_payload(payload).await",
+        broken: "Publisher::send_payload(node, payload).await.or_else(|it| if it.verdict == Verdict::PassedOn { Ok(()) } else { Err(it) })",
+        is_masked: false,
+    },
+    Defect {
+        name: "payload-before-the-import",
+        rule: "payloads",
+        file: "services/beacon/src/ask/publication.rs",
+        sound: "timeout_at(last_call, may_have_block.notified()).await",
+        broken: "Ok(())",
+        is_masked: false,
+    },
+    Defect {
+        name: "payload-waits-for-a-hung-node",
+        rule: "payloads",
+        file: "services/beacon/src/ask/publication.rs",
+        sound: "tokio::spawn(serve(node, pace, payload.subscribe(), report_block.clone(), report_payload.clone()))",
+        broken: "tokio::spawn(crate::probes::in_turn(serve(node, pace, payload.subscribe(), report_block.clone(), report_payload.clone())))",
         is_masked: false,
     },
     Defect {

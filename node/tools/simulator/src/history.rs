@@ -9,7 +9,8 @@ use futures::FutureExt;
 use crate::executor::{self, host, now};
 use crate::injection::{CLIENTS, INJECTION, Injection};
 use crate::invariants::{
-    Invariant, VIOLATION, Violation, blocks, ledger, liveness, readiness, require, second_signer, violate,
+    Invariant, VIOLATION, Violation, blocks, ledger, liveness, payloads, readiness, require, second_signer,
+    violate,
 };
 use crate::keys;
 use crate::report::Totals;
@@ -77,6 +78,7 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
         world::with(|world| {
             check_nodes(world);
             liveness::check(world);
+            payloads::check(world);
             blocks::check(world);
             second_signer::check(world);
         });
@@ -130,6 +132,6 @@ fn check_nodes(world: &World) {
         };
         let ended = process.conductor.wait_for_task_exit().now_or_never();
         require!(ended.is_none(), Invariant::Liveness, "the task {ended:?} of operator {operator} ended");
-        ledger::check_records(world, operator, &process.ledger);
+        ledger::check_records(world, machine, &process.ledger);
     }
 }

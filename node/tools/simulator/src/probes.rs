@@ -1,17 +1,19 @@
 //! What the product's code calls once [`crate::edits`] are put in.
 
+use futures::future::OptionFuture;
+use tokio::sync::oneshot;
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::preset::ByPreset::Minimal;
 use types::rules::RoundEnd;
 use types::{
-    BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage,
-    TreeHash,
+    BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, Slot,
+    SsvMessage, TreeHash, ValidatorIndex,
 };
 use validation::{Candidate, Inbound, Refusal};
 
 use crate::executor::host;
 use crate::injection::{CLIENTS, INJECTION};
-use crate::invariants::possible::{GO_ROUND_MS, OLD_GO_MARGIN_MS};
+use crate::invariants::possible::OLD_GO_MARGIN_MS;
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
@@ -32,8 +34,9 @@ pub fn is_old_go() -> bool {
     CLIENTS.with_borrow(|clients| clients[host()] == Client::OldGo)
 }
 
-pub const fn go_round(end: RoundEnd) -> RoundEnd {
-    if matches!(end, RoundEnd::SinceRoundEntry(_)) { RoundEnd::SinceRoundEntry(GO_ROUND_MS) } else { end }
+pub fn go_round(end: RoundEnd) -> RoundEnd {
+    let round_ms = CLIENTS.with_borrow(|clients| clients[host()].round_ms());
+    if matches!(end, RoundEnd::SinceRoundEntry(_)) { RoundEnd::SinceRoundEntry(round_ms) } else { end }
 }
 
 /// The narrow margin for early messages, which held before Gloas.
@@ -45,6 +48,17 @@ pub fn unless_early(
     let slot = message.slot();
     let is_early = inbound.received_at_millis + OLD_GO_MARGIN_MS < rules.slot_start_millis(slot);
     if is_early && !rules.forks_at(slot).beacon.is_gloas() { Err(Refusal::EarlySlot) } else { Ok(message) }
+}
+
+/// Of the defect `payload-waits-for-a-hung-node`: the work for a beacon node begins when that for the one before it has ended.
+pub fn in_turn(work: impl Future<Output = ()>) -> impl Future<Output = ()> {
+    let (done, ended) = oneshot::channel::<()>();
+    let former = world::with(|world| world.here().last_publication.replace(ended));
+    async move {
+        OptionFuture::from(former).await;
+        work.await;
+        drop(done);
+    }
 }
 
 fn if_honest(check: impl FnOnce(&mut World)) {
@@ -124,6 +138,16 @@ pub fn signer_asked(message: &Message, chain: &ChainRules) {
         Message::Object(_, object) => object_requested(message.signing_root(chain), object),
         Message::Attestation(_) | Message::Block(_) => {}
     }
+}
+
+/// The operator has the payload of this block, with the committee's signature.
+pub fn payload_signed(block: Root) {
+    if_honest(|world| world.note_signed_payload(block));
+}
+
+/// The ledger takes the record of an earlier process's proposal from the journal.
+pub fn proposal_restored(slot: Slot, validator: ValidatorIndex) {
+    if_honest(|world| _ = world.here().restored_proposals.insert((slot, validator)));
 }
 
 pub fn share_signed(share: &Key, root: Root) {

@@ -10,6 +10,7 @@ use anyhow::Result;
 use crate::invariants::blocks::{self, Fate};
 use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
+use crate::invariants::payloads::{self, PayloadFate};
 use crate::invariants::possible::Owed;
 use crate::invariants::slashing::Signed;
 use crate::scenario::{Choice, Client, Committee, Kind, Occasion, Premise, Risk, SLOT_MS, SLOTS_PER_EPOCH};
@@ -27,6 +28,8 @@ pub struct Totals {
     pub exemptions: BTreeMap<Exemption, u64>,
     /// Proposals by what a live quorum could have made of them, and what became of them.
     pub blocks: BTreeMap<(Owed, Fate), u64>,
+    /// Signed payloads of blocks that are on the chain, from Gloas on.
+    pub payloads: BTreeMap<PayloadFate, u64>,
     /// Histories that run a risk, and whether they keep every premise.
     pub risks: BTreeMap<(Risk, bool), u64>,
     /// Histories whose scenarios break a premise. One may break several.
@@ -140,6 +143,7 @@ impl Totals {
         totals.note_premises(world);
         add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
         add_all(&mut totals.blocks, blocks::fates(world).map(|(_, owed, fate)| ((owed, fate), 1)));
+        add_all(&mut totals.payloads, payloads::fates(world).map(|(_, fate)| (fate, 1)));
         if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) && scenario.has_uniform_timing()
         {
             totals.note_first_attestation(world);
@@ -198,6 +202,7 @@ impl Totals {
         add_all(&mut self.submitted, other.submitted);
         add_all(&mut self.exemptions, other.exemptions);
         add_all(&mut self.blocks, other.blocks);
+        add_all(&mut self.payloads, other.payloads);
         add_all(&mut self.risks, other.risks);
         add_all(&mut self.outside, other.outside);
         add_all(&mut self.sizes, other.sizes);
@@ -229,6 +234,26 @@ impl Totals {
         self.print_watches();
         self.print_premises();
         self.print_blocks();
+        self.print_payloads();
+    }
+
+    pub fn count_payloads(&self, is_meant: impl Fn(&PayloadFate) -> bool) -> u64 {
+        self.payloads.iter().filter(|(fate, _)| is_meant(fate)).map(|(_, count)| count).sum()
+    }
+
+    fn print_payloads(&self) {
+        println!(
+            "{} of {} owed payloads reached the chain in time; of those owed, {} came early to a beacon node, and {} had a node that hung or was down",
+            self.count_payloads(|it| it.is_owed && it.is_on_chain),
+            self.count_payloads(|it| it.is_owed),
+            self.count_payloads(|it| it.is_owed && it.was_early),
+            self.count_payloads(|it| it.is_owed && it.had_outage),
+        );
+        println!(
+            "{} of {} payloads that were not owed reached it too\n",
+            self.count_payloads(|it| !it.is_owed && it.is_on_chain),
+            self.count_payloads(|it| !it.is_owed),
+        );
     }
 
     fn print_watches(&self) {

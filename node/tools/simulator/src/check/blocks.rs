@@ -12,10 +12,10 @@ use crate::scenario::{
     Scenario, Setup, Spread, Traitor,
 };
 
-const START_MS: u64 = NEXT_EPOCH * SLOT_MS;
+pub const START_MS: u64 = NEXT_EPOCH * SLOT_MS;
 
 /// Four operators of one kind.
-fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
+pub fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
     Scenario {
         noise: 0,
         size: 4,
@@ -36,6 +36,7 @@ fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
         second_signer: None,
         settings: Vec::new(),
         setups: (1..=4).map(|operator| Setup { operator, client, building_ms, ..Setup::default() }).collect(),
+        publishers: Vec::new(),
         reorg: None,
         new_recipient: None,
     }
@@ -52,7 +53,7 @@ impl Scenario {
         Self { incidents: vec![Incident { fault, operators: operators.into(), ms }], ..self }
     }
 
-    fn with_setup(mut self, operator: u64, change: impl Fn(&mut Setup)) -> Self {
+    pub fn with_setup(mut self, operator: u64, change: impl Fn(&mut Setup)) -> Self {
         self.setups.iter_mut().filter(|setup| setup.operator == operator).for_each(change);
         self
     }

@@ -40,6 +40,7 @@ fn scenario(gloas: Activation, size: u64, settings: Vec<Settings>, incidents: Ve
         second_signer: None,
         settings,
         setups: Vec::new(),
+        publishers: Vec::new(),
         reorg: None,
         new_recipient: None,
     }

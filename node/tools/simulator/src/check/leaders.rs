@@ -45,6 +45,7 @@ pub(super) fn scenario(size: u64, gloas: Activation) -> Scenario {
         second_signer: None,
         settings: Vec::new(),
         setups: Vec::new(),
+        publishers: Vec::new(),
         reorg: None,
         new_recipient: None,
     }

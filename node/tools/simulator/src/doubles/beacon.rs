@@ -15,19 +15,30 @@ use types::{Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, Sl
 
 use super::beacon_nodes as several;
 use super::common::time::unix_micros;
+use super::publishers;
 use super::tokio::time::{Instant, timeout};
 use crate::executor::{self, draw, now, sleep_until};
+pub use crate::product::publication::PublicationTimes;
+use crate::product::publication::{self, BlockOutcome, PayloadOutlet};
 use crate::scenario::{Fault, SLOT_MS};
 use crate::world::submissions::Submitted;
 use crate::world::{self, World, blocks};
 
 pub(super) type Answer<T> = Result<T, BeaconError>;
 
-/// The private names that [`crate::product::sightings`] and [`crate::product::belief`] take from their crate.
+/// The private names that [`crate::product::sightings`], [`crate::product::belief`] and [`crate::product::publication`] take from their crate.
 pub mod inside {
     pub(crate) use crate::product::belief;
 
     pub mod http {
+        pub mod call {
+            pub use ::beacon::Call;
+        }
+
+        pub mod error {
+            pub use ::beacon::{BeaconError, CallError, NodeName};
+        }
+
         pub mod event {
             pub use ::beacon::{Head, NodeId};
         }
@@ -92,9 +103,14 @@ pub(super) const fn unavailable<T>() -> Answer<T> {
     Err(BeaconError::NoUsableNode { call: Call::Syncing, nodes: Vec::new() })
 }
 
-async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+/// The way of a request to the node.
+pub(super) async fn travel() {
     let longest = if world::with(|world| world.suffers(Fault::BeaconLate)) { 6_000_000 } else { 10_000 };
     sleep_until(now() + 1 + draw(longest)).await;
+}
+
+async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+    travel().await;
     world::with(|world| if world.is_beacon_down() { unavailable() } else { Ok(question(world)) })
 }
 
@@ -383,17 +399,12 @@ impl BeaconNodes {
         Ok(done.refused)
     }
 
-    pub async fn publish_block(&self, block: &AnySignedProposal) -> Answer<()> {
-        if ask(|world| world.publish_block(block)).await? { Ok(()) } else { unavailable() }
-    }
-
-    pub async fn publish_payload(&self, contents: SignedEnvelopeContents) -> Answer<()> {
-        let envelope = &contents.signed_execution_payload_envelope;
-        if ask(|world| world.publish_envelope(envelope)).await? { Ok(()) } else { unavailable() }
-    }
-
-    pub async fn has_payload(&self, block: Root) -> bool {
-        ask_unless(&[Fault::BeaconStalled], |world| world.has_envelope(block)).await.unwrap_or(false)
+    pub fn publish_block(
+        &self,
+        block: &AnySignedProposal,
+        times: PublicationTimes,
+    ) -> (BlockOutcome, PayloadOutlet<SignedEnvelopeContents>) {
+        publication::publish(publishers::connect(block), times)
     }
 
     /// Only of the committee's own blocks: inclusion is not tracked here.
@@ -408,6 +419,7 @@ impl BeaconNodes {
             attestations: Vec::new(),
             sync_seats: Vec::new(),
             exits: Vec::new(),
+            bid: None,
         })
         .await
     }

@@ -29,7 +29,7 @@ pub fn are_listed() -> bool {
     world::with(|world| !world.scenario.beacon_nodes.is_empty() && !world.beacon_nodes().is_empty())
 }
 
-fn budgets() -> Budgets {
+pub fn budgets() -> Budgets {
     Budgets::for_slot(Duration::from_millis(SLOT_MS))
 }
 
@@ -139,9 +139,7 @@ pub async fn attestation_data(slot: Slot) -> Answer<AttestationData> {
     let times = SlotTimes {
         length: Duration::from_millis(SLOT_MS),
         elapsed: Duration::from_millis((unix_micros() / 1_000).saturating_sub(rules.slot_start_millis(slot))),
-        aggregates_due: Duration::from_millis(
-            rules.network.aggregates_due_millis(rules.forks_at(slot).beacon),
-        ),
+        aggregates_due: rules.network.times().aggregates_due(rules.forks_at(slot).beacon),
     };
     let question = Question::attestation(belief(), slot, budgets().choice, times);
     let answer = |world: &mut World, node: &BeaconNode| {

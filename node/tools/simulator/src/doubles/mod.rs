@@ -7,6 +7,7 @@ pub mod common;
 pub mod crypto;
 pub mod journal;
 pub mod network;
+mod publishers;
 pub mod rand;
 pub mod registry;
 pub mod std;

@@ -108,7 +108,11 @@ pub mod time {
     pub struct Elapsed;
 
     pub fn sleep(time: Duration) -> impl Future<Output = ()> {
-        executor::sleep_until((Instant::now() + time).0)
+        sleep_until(Instant::now() + time)
+    }
+
+    pub fn sleep_until(end: Instant) -> impl Future<Output = ()> {
+        executor::sleep_until(end.0)
     }
 
     pub fn timeout<F: Future>(time: Duration, work: F) -> impl Future<Output = Result<F::Output, Elapsed>> {

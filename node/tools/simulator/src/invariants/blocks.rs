@@ -7,6 +7,7 @@ use types::beacon::AnySignedProposal;
 use types::beacon::gloas::payload::SignedExecutionPayloadEnvelope;
 use types::{Address, BeaconDomainType, Root, Slot, TreeHash, ValidatorIndex};
 
+use super::payloads::PAYLOAD_DUE_MS;
 use super::possible::{Owed, due_ms, owed};
 use super::{Invariant, require};
 use crate::keys::Key;
@@ -15,8 +16,6 @@ use crate::world::proposals::{FIRST_RECIPIENT, NEW_RECIPIENT};
 use crate::world::submissions::Submitted;
 use crate::world::{World, chain, now_ms};
 
-/// When in its slot the committee that votes on payloads looks for the envelope.
-const ENVELOPE_DUE_MS: i64 = 9_000;
 /// Slots after the registries have applied a new fee recipient in which a beacon node may still have the former.
 const TELLING_SLOTS: u64 = 2;
 
@@ -110,9 +109,9 @@ impl World {
         true
     }
 
-    /// False if the node refuses it, as it does until it has the block.
-    pub fn publish_envelope(&mut self, envelope: &SignedExecutionPayloadEnvelope) -> bool {
-        let Some((slot, proposer)) = self.published(envelope.message.beacon_block_root) else { return false };
+    /// A node that has imported the block passes its envelope on, with the blobs.
+    pub fn publish_envelope(&mut self, envelope: &SignedExecutionPayloadEnvelope) {
+        let Some((slot, proposer)) = self.published(envelope.message.beacon_block_root) else { return };
         let root =
             self.signing_root(envelope.message.tree_hash_root(), BeaconDomainType::BeaconBuilder, slot);
         let is_valid = Key::of_validator(proposer.0).verifies(root, &envelope.signature);
@@ -122,13 +121,26 @@ impl World {
             tracing::info!(%slot, "envelope on the chain");
             self.blocks.published.entry(slot).and_modify(|block| _ = block.envelope_ms.get_or_insert(ms));
         }
-        true
     }
 
     /// The slot and the proposer of a block of ours that the network has.
     pub fn published(&self, root: Root) -> Option<(Slot, ValidatorIndex)> {
         let (slot, block) = self.blocks.published.iter().find(|(_, block)| block.root == root)?;
         Some((*slot, block.proposer))
+    }
+
+    /// The history's millisecond in which the network got it.
+    pub fn published_ms(&self, root: Root) -> Option<u64> {
+        let (slot, block) = self.blocks.published.iter().find(|(_, block)| block.root == root)?;
+        (self.place_of(*slot) * SLOT_MS.cast_signed() + block.ms).try_into().ok()
+    }
+
+    /// The history's slot of a block of ours that is on the chain, with its payload or without.
+    pub fn slot_on_chain(&self, root: Root) -> Option<u64> {
+        let (slot, _) = self.published(root)?;
+        let is_its = |duty: &&Duty| duty.kind == Kind::Block && self.scenario.slot(duty.slot) == slot;
+        let duty = self.scenario.duties.iter().find(is_its)?;
+        matches!(self.fate(duty), Fate::Paid | Fate::Unpaid | Fate::NoPayload).then_some(duty.slot)
     }
 
     /// While a slot of the history waits for the committee's block: when that is due, and what tells of it.
@@ -142,6 +154,14 @@ impl World {
 
     pub fn has_envelope(&self, root: Root) -> bool {
         self.blocks.published.values().any(|block| block.root == root && block.envelope_ms.is_some())
+    }
+
+    pub fn has_timely_envelope(&self, root: Root) -> bool {
+        let is_timely = |ms| ms <= PAYLOAD_DUE_MS.cast_signed();
+        self.blocks
+            .published
+            .values()
+            .any(|block| block.root == root && block.envelope_ms.is_some_and(is_timely))
     }
 
     fn fate(&self, duty: &Duty) -> Fate {
@@ -165,7 +185,7 @@ impl World {
             Fate::WrongParent
         } else if block.ms > due_ms(scenario, duty.slot) {
             Fate::Late
-        } else if is_gloas && built.is_local && block.envelope_ms.is_none_or(|ms| ms > ENVELOPE_DUE_MS) {
+        } else if is_gloas && built.is_local && !self.has_timely_envelope(block.root) {
             Fate::NoPayload
         } else if pays_owner {
             Fate::Paid

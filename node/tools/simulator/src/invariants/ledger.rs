@@ -1,12 +1,12 @@
 //! The ledgers balance, and tell the truth.
 
-use journal::{DutyRole, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome};
 use types::Slot;
 
 use super::{Invariant, require};
 use crate::product::operator::{DutyCounts, Ledger};
 use crate::scenario::{Fault, Kind, SLOTS_PER_EPOCH};
-use crate::world::{World, now_slot};
+use crate::world::{Machine, World, now_slot};
 
 /// After every event.
 pub fn check_sums(ledger: &Ledger) {
@@ -15,7 +15,8 @@ pub fn check_sums(ledger: &Ledger) {
 }
 
 /// At the end: the sums are those of the records, expired duties have ended, and the chain has what is said to be submitted.
-pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
+pub fn check_records(world: &World, machine: &Machine, ledger: &Ledger) {
+    let operator = machine.operator;
     let (first, end) = (world.scenario.slot(0).0, world.scenario.slot(now_slot() + 1).0);
     // A wrong clock leaves records outside the history.
     let slots = first - 3 * SLOTS_PER_EPOCH..end + 3 * SLOTS_PER_EPOCH;
@@ -23,7 +24,13 @@ pub fn check_records(world: &World, operator: u64, ledger: &Ledger) {
     let has_stepped = world.scenario.any_incident(|fault| matches!(fault, Fault::ClockStep { .. }));
     let has_all = slots.end - slots.start <= Ledger::SLOTS && !has_stepped;
     let records: Vec<_> = slots.filter_map(|slot| ledger.slot_records(Slot(slot))).flatten().collect();
-    let count = |outcome| records.iter().filter(|record| record.outcome == outcome).count() as u64;
+    // The process that ran a restored proposal has counted it.
+    let is_own = |record: &&DutyRecord| {
+        record.role != DutyRole::Proposer
+            || !machine.restored_proposals.contains(&(record.slot, record.validator_index))
+    };
+    let count =
+        |outcome| records.iter().filter(is_own).filter(|record| record.outcome == outcome).count() as u64;
     let (balance, counted) =
         (ledger.duty_counts(), [Outcome::Submitted, Outcome::Failed, Outcome::Running].map(count));
     require!(

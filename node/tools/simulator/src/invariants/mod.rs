@@ -9,6 +9,7 @@ pub mod exemption;
 pub mod instance;
 pub mod ledger;
 pub mod liveness;
+pub mod payloads;
 pub mod possible;
 pub mod readiness;
 pub mod repetition;
@@ -38,6 +39,7 @@ pub enum Invariant {
     NoFalseBlame,
     Liveness,
     Blocks,
+    Payloads,
     Readiness,
     NoPanic,
 }

@@ -7,20 +7,21 @@ use std::ops::Range;
 
 use types::{OperatorId, Round};
 
+use super::payloads::{NOTICE_MS, PAYLOAD_DUE_MS};
 use crate::scenario::{
     Choice, Client, Committee, Conduct, Duty, EQUIPPED, Fault, Incident, SLOT_MS, SLOTS_PER_EPOCH, SPARE,
     Scenario, Setup, Spread,
 };
 use crate::world::World;
 
-const ROUND_MS: i64 = 1_500;
-pub const GO_ROUND_MS: u64 = 2_000;
+/// Capstan cannot tell the version of a Go node, and reckons with the round of today's.
+const GO_ROUND_MS: i64 = Client::Go.round_ms().cast_signed();
 /// What the old Go node lets a message be early by.
 pub const OLD_GO_MARGIN_MS: u64 = 50;
 /// For the disk and the beacon node, once before a block is built and once after it is decided.
 const MARGIN_MS: i64 = 40;
 /// A clock that is not set off is so far ahead at most.
-const SPREAD_MS: i64 = 30;
+pub const SPREAD_MS: i64 = 30;
 /// What a real block needs to reach the attesters. Nobody spends it on the hope of a better block.
 const SPREADING_MS: i64 = 500;
 /// No operator counts on messages that are quicker, or acts on the time more promptly.
@@ -68,6 +69,8 @@ struct Member {
     /// It proposes as soon as it can: it is live, or lies about nothing but its block.
     is_prompt: bool,
     is_stalled: bool,
+    /// One of its beacon nodes has no outage.
+    can_publish: bool,
     /// Its payload may be one that nobody else has.
     is_local: bool,
     offer: Offer,
@@ -84,8 +87,8 @@ impl Member {
         self.setup.client != Client::Capstan
     }
 
-    fn round_ms(&self) -> i64 {
-        if self.is_go() { GO_ROUND_MS.cast_signed() } else { ROUND_MS }
+    const fn round_ms(&self) -> i64 {
+        self.setup.client.round_ms().cast_signed()
     }
 
     /// When it acts on a message that has come: the Go node does nothing before it has its own block.
@@ -126,7 +129,7 @@ fn when(count: usize, times: impl Iterator<Item = i64>) -> i64 {
     times.get(count - 1).copied().unwrap_or(ALWAYS.end)
 }
 
-fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
+pub fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
     one.start < other.end && other.start < one.end
 }
 
@@ -161,7 +164,7 @@ impl Day<'_> {
 
     /// The last moment for the answer to a second request. A first leader without a second must not outwait the timer of any Go node.
     fn last_answer(&self, hop: i64, is_only_leader: bool) -> i64 {
-        let timers = if is_only_leader { GO_ROUND_MS.cast_signed() - 3 * hop } else { ALWAYS.end };
+        let timers = if is_only_leader { GO_ROUND_MS - 3 * hop } else { ALWAYS.end };
         self.last_proposal(hop).min(timers)
     }
 
@@ -268,6 +271,17 @@ impl Day<'_> {
             && (!forgets || holds_them)
     }
 
+    /// Whether an operator gets its own payload out, if the block is signed at the last moment. From Gloas on it must outlast an import.
+    fn delivers_payload(&self, operator: u64) -> bool {
+        let Some(import_ms) = self.scenario.steady_import_ms(operator) else { return false };
+        let start = self.duty.slot * SLOT_MS;
+        let out = start + due_ms(self.scenario, self.duty.slot).unsigned_abs() + import_ms + NOTICE_MS;
+        let lead = self.scenario.setup(operator).clock_ms.max(SPREAD_MS).unsigned_abs();
+        let is_spared =
+            |one: &Incident| one.fault.is_harmless() || !(self.window().end..out).contains(&one.ms.start);
+        !self.is_gloas() || (out + lead <= start + PAYLOAD_DUE_MS && self.incidents(operator).all(is_spared))
+    }
+
     fn offer(&self, operator: u64, is_live: bool, is_local: bool, pays: bool) -> Offer {
         let conduct = self.scenario.conduct(operator);
         let may_mislead = |fault| {
@@ -295,7 +309,7 @@ impl Day<'_> {
             Offer::OldParent
         } else if lag.is_some()
             || self.troubles(operator, self.window()).any(may_mislead)
-            || (is_local && !is_live)
+            || (is_local && !(is_live && self.delivers_payload(operator)))
         {
             Offer::Harmful
         } else if conduct == Some(Conduct::PaysStranger) || !pays {
@@ -367,6 +381,7 @@ impl Day<'_> {
                 is_live,
                 is_prompt: is_live || (lies && is_untroubled(operator)),
                 is_stalled: self.lag(operator).is_some(),
+                can_publish: scenario.steady_import_ms(operator).is_some(),
                 is_local,
                 offer: self.offer(operator, is_live, is_local, pays),
                 built: randao.start + building..latest,
@@ -407,7 +422,7 @@ impl Rounds<'_> {
         };
         // A leader cannot tell whether its fellows are Go nodes, which would wait for their timers.
         let may_pass = is_settled_by(first.built.end)
-            && first.first_built + GO_ROUND_MS.cast_signed() + 5 * reckoned
+            && first.first_built + GO_ROUND_MS + 5 * reckoned
                 <= due_ms(self.day.scenario, self.day.duty.slot);
         // The others must learn that f + 1 of them refuse.
         let may_refuse = first.is_prompt && is_settled_by(first.built.end + hop + 2 * reckoned);
@@ -538,7 +553,7 @@ impl Rounds<'_> {
                 |one: &&Member| prepares(one) <= last && last + 2 * hop + MARGIN_MS < leaves(one);
             last + 3 * hop + MARGIN_MS <= due
                 && self.live().filter(takes_part).count() >= self.day.committee.quorum()
-                && self.live().filter(takes_part).any(|one| !one.is_stalled)
+                && self.live().filter(takes_part).any(|one| !one.is_stalled && one.can_publish)
                 && (!leader.is_local || takes_part(&leader))
         };
         leader.is_prompt && self.live().map(prepares).any(is_enough)

@@ -44,7 +44,7 @@ impl Scenario {
         self.traitors = vec![Traitor { operator: dead, conduct: Conduct::Silent }];
         for setup in &mut self.setups {
             (setup.client, setup.building_ms) =
-                if setup.operator == quick { (Client::Capstan, 100) } else { (Client::Go, 1_500) };
+                if setup.operator == quick { (Client::Capstan, 100) } else { (Client::Go, 2_000) };
         }
     }
 
@@ -55,7 +55,7 @@ impl Scenario {
         self.traitors = vec![Traitor { operator: slow % 4 + 1, conduct: Conduct::Silent }];
         for setup in &mut self.setups {
             let (client, building_ms) = if setup.operator == slow {
-                (Client::Capstan, 900 + dice.below(500))
+                (Client::Capstan, 700 + dice.below(500))
             } else {
                 (Client::Go, 100)
             };

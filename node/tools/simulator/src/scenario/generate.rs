@@ -55,6 +55,7 @@ impl Scenario {
                 traitor.conduct = Conduct::OtherInstance;
             }
         }
+        scenario.choose_publishers(dice);
         scenario
     }
 
@@ -104,6 +105,7 @@ impl Scenario {
             second_signer: None,
             settings: Vec::new(),
             setups: Vec::new(),
+            publishers: Vec::new(),
             reorg: None,
             new_recipient: None,
         };

@@ -32,6 +32,11 @@ impl Fault {
         matches!(self, Self::Restore | Self::Rebuild | Self::Checkpoint { .. } | Self::LosingBranch)
     }
 
+    /// The beacon node answers nothing.
+    pub const fn is_beacon_down(self) -> bool {
+        matches!(self, Self::BeaconFailing | Self::BeaconRestart)
+    }
+
     /// The beacon node loses what it was told.
     pub const fn forgets(self) -> bool {
         matches!(self, Self::BeaconRestart | Self::BeaconSwitched { .. })

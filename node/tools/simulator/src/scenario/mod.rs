@@ -11,6 +11,7 @@ mod healing;
 mod pairs;
 mod premises;
 mod proposals;
+mod publishers;
 mod restores;
 mod second_signer;
 pub mod shrink;
@@ -28,6 +29,7 @@ pub use self::healing::TAKEOVER;
 pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour, epoch_of};
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
+pub use self::publishers::{BeaconClient, Outage, OutageKind, Publisher};
 pub use self::second_signer::{HEARING_SLOTS, Occasion, SECOND_SIGNER_SEEDS, SecondSigner};
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
@@ -74,6 +76,9 @@ pub struct Scenario {
     /// Of the operators that are not Capstans with a right clock and a builder that answers at once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub setups: Vec<Setup>,
+    /// The beacon nodes that get the operators' blocks and payloads, in the order of `beacon.urls`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub publishers: Vec<Publisher>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reorg: Option<Reorg>,
     /// The slot of the block in which the owner names another fee recipient.
@@ -396,10 +401,11 @@ impl Scenario {
         (if self.has(Choice::Standby) { SPARE } else { 1 })..self.operators().end
     }
 
-    /// Takes those out of the incidents and setups that the scenario no longer has.
+    /// Takes those out of the incidents, setups and publishers that the scenario no longer has.
     fn forget_absent_machines(&mut self) {
         let (machines, operators) = (self.machines(), self.operators());
         self.setups.retain(|setup| operators.contains(&setup.operator));
+        self.publishers.retain(|node| operators.contains(&node.operator));
         self.incidents.retain_mut(|incident| {
             incident.operators.retain(|operator| machines.contains(operator));
             !incident.operators.is_empty()

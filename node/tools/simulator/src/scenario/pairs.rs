@@ -124,6 +124,7 @@ impl Scenario {
             lost_registry: Vec::new(),
             settings: Vec::new(),
             setups: Vec::new(),
+            publishers: Vec::new(),
             reorg: None,
             new_recipient: None,
             beacon_nodes: Vec::new(),

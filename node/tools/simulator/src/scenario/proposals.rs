@@ -27,9 +27,9 @@ pub struct Setup {
 pub enum Client {
     #[default]
     Capstan,
-    /// ssv 2.3.7, which drops what is more than 50 ms early.
+    /// ssv 2.3.7, which drops what is more than 50 ms early, and has longer rounds for a block.
     OldGo,
-    /// ssv 2.5.
+    /// ssv 2.5, and 3.0 where Gloas comes.
     Go,
 }
 
@@ -51,11 +51,12 @@ impl Scenario {
         if lies { Setup { client: Client::Go, builds_locally: false, ..setup } } else { setup }
     }
 
-    /// Whether all operators are Capstans with right clocks, whose beacon nodes build at once.
+    /// Whether all operators are Capstans with right clocks, whose beacon nodes build at once, and that can always publish.
     pub fn has_uniform_timing(&self) -> bool {
         let is_plain =
             |setup: Setup| (setup.client, setup.clock_ms, setup.building_ms) == (Client::Capstan, 0, 0);
-        self.operators().map(|operator| self.setup(operator)).all(is_plain)
+        self.operators()
+            .all(|operator| is_plain(self.setup(operator)) && self.steady_import_ms(operator).is_some())
     }
 
     /// How far apart the clocks are set.
@@ -105,6 +106,16 @@ impl Scenario {
             "new_recipient must be a slot of the history that has a block"
         );
         Ok(())
+    }
+}
+
+impl Client {
+    /// How long a round of a block lasts.
+    pub const fn round_ms(self) -> u64 {
+        match self {
+            Self::Capstan | Self::Go => 1_500,
+            Self::OldGo => 2_000,
+        }
     }
 }
 

@@ -45,6 +45,12 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
         offer(&|it| it.setups[at].building_ms = 0);
         offer(&|it| it.setups[at].builds_locally = false);
     }
+    offer(&|it| it.publishers.clear());
+    for at in 0..scenario.publishers.len() {
+        offer(&|it| _ = it.publishers.remove(at));
+        offer(&|it| it.publishers[at].outage = None);
+        offer(&|it| it.publishers[at].gossip_ms = 0);
+    }
     offer(&|it| it.reorg = None);
     offer(&|it| it.new_recipient = None);
     offer(&|it| it.chain.follow_distance = 0);

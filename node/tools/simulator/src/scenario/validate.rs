@@ -48,6 +48,7 @@ impl Scenario {
         self.validate_split()?;
         self.validate_checkpoints()?;
         self.validate_proposals()?;
+        self.validate_publishers()?;
         ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
         Ok(())
     }

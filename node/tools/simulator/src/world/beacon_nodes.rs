@@ -38,7 +38,7 @@ impl World {
         let scenario = &self.scenario;
         let is_ours =
             scenario.duties.iter().any(|duty| duty.kind == Kind::Block && duty.slot.cast_signed() == slot);
-        let due = self.rules.network.votes_due_millis(self.rules.forks_at(scenario.any_slot(slot)).beacon);
+        let due = self.votes_due_ms(scenario.any_slot(slot));
         let into_slot = if is_ours { due - OWN_BLOCK_LEAD_MS } else { scenario.head_ms };
         slot * SLOT_MS.cast_signed() + (into_slot + node.lag_ms).cast_signed()
     }

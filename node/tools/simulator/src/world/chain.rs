@@ -9,7 +9,7 @@ use beacon::{
 };
 use types::beacon::AttestationData;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
-use types::rules::{BeaconGenesis, BeaconSpec};
+use types::rules::{BeaconGenesis, BeaconSpec, whole_millis};
 use types::{
     ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, PublicKeyBytes, Root, Slot, ValidatorIndex,
 };
@@ -371,6 +371,11 @@ impl World {
     pub fn slot_of(&self, block: Root) -> Option<Slot> {
         let slot = Slot(block.0[16..].first_chunk().copied().map(u64::from_be_bytes)?);
         (block.0[..16] == [0; 16] && slot <= self.scenario.any_slot(self.newest_block())).then_some(slot)
+    }
+
+    /// When in a slot attestations are due.
+    pub fn votes_due_ms(&self, slot: Slot) -> u64 {
+        whole_millis(self.rules.network.times().votes_due(self.rules.forks_at(slot).beacon))
     }
 
     /// The history's number of a slot of the chain.

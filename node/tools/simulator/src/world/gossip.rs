@@ -148,7 +148,7 @@ impl World {
 
     /// When the estimated round is more than two after that of a step, in true Unix milliseconds. Proposers are exempt.
     fn outdated_ms(&self, role: RunnerRole, step: &QbftMessage) -> Option<u64> {
-        let due = self.rules.network.votes_due_millis(self.rules.forks_at(step.height).beacon);
+        let due = self.votes_due_ms(step.height);
         let base = if role == RunnerRole::Committee { due } else { 2 * due };
         let last = step.round.get().saturating_add(2).min(20);
         let end = base + last.min(8) * 2_000 + last.saturating_sub(8) * 120_000;

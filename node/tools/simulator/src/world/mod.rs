@@ -13,6 +13,7 @@ pub mod group;
 pub mod neighbour;
 pub mod process;
 pub mod proposals;
+pub mod publishers;
 mod receipts;
 pub mod results;
 mod second_signer;
@@ -27,12 +28,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use network::Topic;
-use types::{ChainRules, Slot};
+use tokio::sync::oneshot;
+use types::{ChainRules, Slot, ValidatorIndex};
 
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
 use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
+use crate::invariants::payloads::Payloads;
 use crate::invariants::{consensus, duplicate_instance, readiness, repetition, slashing};
 use crate::mixer::Mixer;
 use crate::product::belief::branches::Branches;
@@ -68,6 +71,8 @@ pub struct World {
     /// The slots of attestations whose source only the other branch has justified.
     pub other_sources: Vec<i64>,
     pub blocks: Blocks,
+    pub payloads: Payloads,
+    imports: publishers::Imports,
     pub builders: builders::Heard,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
@@ -104,8 +109,12 @@ pub struct Machine {
     pub split: Option<Block>,
     /// Of its beacon node.
     pub memory: proposals::Memory,
+    /// Tells of the end of its newest task for a beacon node; see [`crate::probes::in_turn`].
+    pub last_publication: Option<oneshot::Receiver<()>>,
     pub disk: disk::Disk,
     journal: DutyLog,
+    /// The proposals that its process has taken from the journal, for the chain to judge.
+    pub restored_proposals: BTreeSet<(Slot, ValidatorIndex)>,
     /// The slot in which it last read the contract; `None` with an empty registry.
     pub registry_slot: Option<u64>,
     /// Its disk holds the backup, which `capstan restore` is still to take in.
@@ -137,8 +146,10 @@ impl World {
             branches: Branches::default(),
             split: None,
             memory: proposals::Memory::new(scenario),
+            last_publication: None,
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
+            restored_proposals: BTreeSet::new(),
             registry_slot: Some(0),
             awaits_restore: false,
             clock_start: match scenario.setup(name.max(EQUIPPED)).clock_ms {
@@ -158,6 +169,8 @@ impl World {
             results: results::Results::new(),
             other_sources: Vec::new(),
             blocks: Blocks::default(),
+            payloads: Payloads::default(),
+            imports: publishers::Imports::new(),
             builders: builders::Heard::default(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
@@ -209,8 +222,7 @@ impl World {
 
     /// Whether the current host's beacon node answers nothing now.
     pub fn is_beacon_down(&self) -> bool {
-        self.incidents_at(now_ms())
-            .any(|one| matches!(one.fault, Fault::BeaconFailing | Fault::BeaconRestart))
+        self.incidents_at(now_ms()).any(|one| one.fault.is_beacon_down())
     }
 
     /// The current host's time, in microseconds since 1970.

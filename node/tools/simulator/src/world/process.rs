@@ -239,6 +239,7 @@ pub fn kill() {
         machine.readiness = Default::default();
         machine.sightings = Default::default();
         machine.heads.clear();
+        machine.restored_proposals.clear();
         machine.disk.recover();
         if machine.conduct == Some(Conduct::LyingDisk) {
             machine.disk.restore();

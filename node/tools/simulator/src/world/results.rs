@@ -33,8 +33,8 @@ impl World {
         if worth == 0 || self.here().conduct.is_some() {
             return;
         }
-        let (place, due) =
-            (self.place_of(slot), self.rules.network.votes_due_millis(self.rules.forks_at(slot).beacon));
+        let place = self.place_of(slot);
+        let due = self.votes_due_ms(slot);
         let deadline =
             place * SLOT_MS.cast_signed() + due.cast_signed() * if kind == Kind::Block { 1 } else { 2 };
         let outcome = Outcome { worth, margin_ms: deadline - now_ms().cast_signed() };
