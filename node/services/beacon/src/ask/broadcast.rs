@@ -2,9 +2,9 @@
 //!
 //! Each node has its own task, so the others still get the submission after the first has accepted; none
 //! outlives the call's budget. A broken connection or a gateway error is retried within the budget (resending
-//! is safe: a node returns 200 or reports the duplicate). If no node accepts the whole batch, an item counts
-//! as refused only if every node that looked at the items refused it. Blocks and payloads take another way:
-//! `publication`.
+//! is safe: a node returns 200 or reports the duplicate). A node that refuses a duty's messages is asked
+//! again while another is silent. If no node accepts the whole batch, an item counts as refused only if every
+//! node that looked at the items refused it. Blocks and payloads take another way: `publication`.
 
 use crate::ask::parts::Batch;
 use crate::http::Request;
@@ -13,11 +13,14 @@ use crate::http::error::{BeaconError, CallError, ItemFailure, NodeName, Result};
 use crate::node::Node;
 use crate::node::supervise::Supervision;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
 /// Maximum retries after a gateway error.
 const MAX_GATEWAY_RETRIES: u32 = 2;
+/// Maximum repetitions at a node that has failed while another has not answered.
+const MAX_REPEATS_MEANWHILE: u32 = 3;
 /// Maximum number of times the retry delay doubles.
 const DOUBLINGS: u32 = 3;
 
@@ -78,7 +81,8 @@ pub(crate) async fn submit_to_all(
     let deadline = Instant::now() + budget.total;
     let has_items = call.is_itemwise() || matches!(request, Outgoing::Many(_));
     let request = Arc::new(request);
-    let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1));
+    let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1).saturating_mul(2));
+    let asked = nodes.len();
     let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
     let round = supervision.stored_recipients().round;
     for node in nodes {
@@ -97,12 +101,21 @@ pub(crate) async fn submit_to_all(
                 supervision.record_preparation_result(&node, call, round, &outcome);
             }
             // The receiver is gone if another node was faster, which is fine.
-            let _ = tell.try_send((node, outcome));
+            let has_failed = outcome.is_err();
+            let _ = tell.try_send((Arc::clone(&node), outcome));
+            if has_failed && call.is_itemwise() && !is_spared {
+                let send = || request.send(&node, call, budget, deadline);
+                if repeat_meanwhile(supervision.budgets.data.hedge_delay, tell.closed(), send).await {
+                    let _ = tell.try_send((node, Ok(())));
+                }
+            }
         });
     }
     drop(tell);
     let mut attempts = Vec::new();
-    while let Some((node, outcome)) = outcomes.recv().await {
+    while attempts.len() < asked
+        && let Some((node, outcome)) = outcomes.recv().await
+    {
         match outcome {
             Ok(()) => return Ok(Submission { node: node.name.clone(), refused: Vec::new() }),
             Err(error) => attempts.push((node, error)),
@@ -121,6 +134,29 @@ pub(crate) async fn submit_to_all(
     match refused_by_all(&attempts).filter(|_| has_items) {
         Some((node, refused)) => Ok(Submission { node, refused }),
         None => Err(BeaconError::AllFailed { call, budget: budget.total, attempts }),
+    }
+}
+
+/// Sends again to a node that has failed, until the submission has `ended`; returns whether it accepted. The
+/// caller repeats a failed submission, but a node that hangs would hold that failure back for too long.
+async fn repeat_meanwhile<F: Future<Output = Result<(), CallError>>>(
+    first_pause: Duration,
+    ended: impl Future<Output = ()>,
+    send: impl Fn() -> F,
+) -> bool {
+    let repeating = async {
+        for repeats in 0..MAX_REPEATS_MEANWHILE {
+            sleep(first_pause.saturating_mul(2_u32.saturating_pow(repeats))).await;
+            if send().await.is_ok() {
+                return true;
+            }
+        }
+        false
+    };
+    tokio::select! {
+        biased;
+        () = ended => false,
+        is_accepted = repeating => is_accepted,
     }
 }
 

@@ -71,7 +71,7 @@ pub struct PublicationTimes {
     /// The shortest pause.
     pub retry: Duration,
     /// The longest pause until `due`, and the wait for the block's answer before the node is asked for it.
-    pub patience: Duration,
+    pub max_pause: Duration,
     /// A request that is open for this long gets another beside it. Also the longest pause after `due`.
     pub stall: Duration,
 }
@@ -92,14 +92,14 @@ impl Pace {
 
     /// The pause after so many failures in a row.
     fn pause(&self, failures: u32) -> Duration {
-        let PublicationTimes { due, retry, patience, stall, .. } = self.times;
-        let longest = if self.start.elapsed() < due { patience } else { stall };
+        let PublicationTimes { due, retry, max_pause, stall, .. } = self.times;
+        let longest = if self.start.elapsed() < due { max_pause } else { stall };
         self.in_time(doubled(retry, failures).min(longest))
     }
 
     /// How long a request may stay open before it is taken to hang.
     fn stall(&self) -> Duration {
-        self.in_time(self.times.stall).max(self.times.patience)
+        self.in_time(self.times.stall).max(self.times.max_pause)
     }
 
     /// When attempts that begin now end. What was signed too late for its slot is still repeated briefly.
@@ -109,8 +109,8 @@ impl Pace {
 
     /// A block that was signed around the last call or after it still gets time to be imported.
     fn last_call(&self) -> Instant {
-        let PublicationTimes { last_call, patience, stall, .. } = self.times;
-        self.start + if last_call >= patience { last_call } else { stall }
+        let PublicationTimes { last_call, max_pause, stall, .. } = self.times;
+        self.start + if last_call >= max_pause { last_call } else { stall }
     }
 }
 
@@ -261,7 +261,7 @@ async fn deliver_block(node: &impl Publisher, pace: Pace, may_have_block: &Notif
             Verdict::Unanswered => pace.pause(failures),
             // The node has the bytes, and is probably importing the block or about to hear of it.
             Verdict::Refused | Verdict::PassedOn | Verdict::Known => {
-                pace.in_time(doubled(pace.times.patience, failures))
+                pace.in_time(doubled(pace.times.max_pause, failures))
             }
         })
     };
@@ -281,7 +281,7 @@ async fn look_for_block(
     mut verdict: watch::Receiver<Option<Verdict>>,
     may_have_block: &Notify,
 ) -> bool {
-    let _is_overdue = timeout(pace.in_time(pace.times.patience), verdict.changed()).await.is_err();
+    let _is_overdue = timeout(pace.in_time(pace.times.max_pause), verdict.changed()).await.is_err();
     let look = || async {
         let has_block = timeout(pace.stall(), node.has_block()).await.ok().flatten();
         if has_block.is_none() && *verdict.borrow() > Some(Verdict::Unanswered) {
@@ -306,7 +306,7 @@ async fn deliver_payload<N: Publisher>(node: &N, pace: Pace, payload: &N::Payloa
                 return Ok(());
             }
             let look = async { node.has_payload().await && node.has_block().await != Some(false) };
-            has_all.store(timeout(pace.times.patience, look).await.unwrap_or(false), Ordering::Relaxed);
+            has_all.store(timeout(pace.times.max_pause, look).await.unwrap_or(false), Ordering::Relaxed);
         }
         Err(failure)
     };

@@ -16,7 +16,7 @@ const REPEATING: PublicationTimes = PublicationTimes {
     due: Duration::from_secs(600),
     end: Duration::from_secs(600),
     retry: Duration::from_millis(5),
-    patience: Duration::from_millis(50),
+    max_pause: Duration::from_millis(50),
     stall: Duration::from_secs(600),
 };
 

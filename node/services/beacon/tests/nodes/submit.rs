@@ -248,3 +248,20 @@ async fn silence_everywhere_ends_with_the_budget() {
     silent(nodes.liveness(Epoch(1), &[ValidatorIndex(1)]).await.map(|_| ()));
     silent(nodes.proposer_duties(Epoch(1)).await.map(|_| ()));
 }
+
+/// The caller repeats a failed submission, but learns of the failure only when every node has answered.
+#[tokio::test]
+async fn a_node_that_fails_for_a_moment_is_asked_again_while_another_hangs() {
+    for failure in [refusal(503, "syncing"), refusing(&[0])] {
+        let silent = FakeNode::start().await;
+        let spare = FakeNode::start().await;
+        silent.on(PATH_SYNC_MESSAGES, Answer::Never);
+        spare.then(PATH_SYNC_MESSAGES, [failure, Answer::ok("")]);
+        let mut settings = settings(&[&silent, &spare]);
+        settings.budgets.data.hedge_delay = std::time::Duration::from_millis(20);
+        settings.budgets.submit.total = std::time::Duration::from_secs(10);
+        let nodes = BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0;
+        let submission = nodes.submit_sync_messages(&[sync_message()]).await.unwrap();
+        assert_eq!((submission.node.as_str(), submission.refused), (spare.url.as_str(), Vec::new()));
+    }
+}

@@ -102,7 +102,7 @@ pub const ONCE: PublicationTimes = PublicationTimes {
     due: Duration::ZERO,
     end: Duration::ZERO,
     retry: Duration::from_secs(60),
-    patience: Duration::from_secs(60),
+    max_pause: Duration::from_secs(60),
     stall: Duration::from_millis(1),
 };
 

@@ -104,7 +104,7 @@ fn publication_times(clock: &SlotClock, slot: Slot) -> PublicationTimes {
         due: until(if fork.is_gloas() { times.payload_due() } else { times.votes_due(fork) }),
         end: until(times.slot()),
         retry: times.publish_retry(),
-        patience: times.max_publish_pause(),
+        max_pause: times.max_publish_pause(),
         stall: times.publish_stall(),
     }
 }

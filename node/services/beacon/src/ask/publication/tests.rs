@@ -21,7 +21,7 @@ const TIMES: PublicationTimes = PublicationTimes {
     due: ms(DUE),
     end: ms(END),
     retry: ms(100),
-    patience: ms(375),
+    max_pause: ms(375),
     stall: ms(2_000),
 };
 

@@ -19,7 +19,7 @@ const TIMES: PublicationTimes = PublicationTimes {
     due: Duration::from_secs(55),
     end: Duration::from_secs(60),
     retry: Duration::from_millis(10),
-    patience: Duration::from_millis(500),
+    max_pause: Duration::from_millis(500),
     stall: Duration::from_secs(1),
 };
 
