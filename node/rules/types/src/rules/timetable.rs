@@ -64,10 +64,12 @@ macro_rules! entries {
             self.scaled(if fork.is_gloas() { $gloas } else { $millis })
         }
     };
-    (@row [$($head:tt)+] $name:ident $millis:literal $($bound:ident $limit:literal)*) => {
+    (@row [$($head:tt)+] $name:ident $millis:literal $(min $min:literal)? $(max $max:literal)?) => {
         $($head)+
         pub fn $name(self) -> std::time::Duration {
-            self.scaled($millis)$(.$bound(std::time::Duration::from_millis($limit)))*
+            self.scaled($millis)
+                $(.max(std::time::Duration::from_millis($min)))?
+                $(.min(std::time::Duration::from_millis($max)))?
         }
     };
 }
@@ -137,36 +139,6 @@ impl super::NetworkRules {
     #[must_use]
     pub const fn times(&self) -> Timetable {
         Timetable { slot_millis: self.slot_millis() }
-    }
-
-    /// [`Timetable::votes_due`].
-    #[must_use]
-    pub fn votes_due_millis(&self, fork: BeaconFork) -> u64 {
-        whole_millis(self.times().votes_due(fork))
-    }
-
-    /// [`Timetable::aggregates_due`].
-    #[must_use]
-    pub fn aggregates_due_millis(&self, fork: BeaconFork) -> u64 {
-        whole_millis(self.times().aggregates_due(fork))
-    }
-
-    /// [`Timetable::payload_due`].
-    #[must_use]
-    pub fn payload_due_millis(&self) -> u64 {
-        whole_millis(self.times().payload_due())
-    }
-
-    /// [`Timetable::payload_votes_due`].
-    #[must_use]
-    pub fn payload_votes_due_millis(&self) -> u64 {
-        whole_millis(self.times().payload_votes_due())
-    }
-
-    /// [`Timetable::due_of_key`].
-    #[must_use]
-    pub fn due_millis(&self, key: &str) -> Option<u64> {
-        self.times().due_of_key(key).map(whole_millis)
     }
 }
 
