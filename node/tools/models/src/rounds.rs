@@ -10,6 +10,7 @@ mod tests;
 
 use stateright::{Model, Property};
 use types::BeaconFork;
+use types::rules::whole_millis;
 
 use self::machine::{Said, Words};
 use self::node::{Block, CHAIN, Node, Observer, Turn, ticks};
@@ -26,7 +27,7 @@ const TICK_MILLIS: u64 = 100;
 /// The slot ends.
 const END: Tick = 120;
 /// A block is prompt if it is there so long before attestations are due: a Go node's first round, and a second.
-const PROMPT: Tick = 27;
+const PROMPT: Tick = 22;
 
 const LEADER: usize = 0;
 const NEXT_LEADER: usize = 1;
@@ -161,7 +162,7 @@ impl Rounds {
             Turn { model: self, fault: state.fault, now: state.now, own, node, observer: &mut *observer }
                 .take(sent);
         }
-        let due = ticks(CHAIN.network.votes_due_millis(self.fork));
+        let due = ticks(whole_millis(CHAIN.network.times().votes_due(self.fork)));
         let has_all_blocks = state.nodes.iter().all(|node| node.is_dead || node.block == Block::There);
         state.blocks_due = state.blocks_due.filter(|_| !has_all_blocks);
         state.is_prompt &= has_all_blocks || state.now < due - PROMPT;

@@ -15,7 +15,8 @@ use types::{ChainRules, OperatorId, Root, Round, RunnerRole, Slot};
 use super::machine::{Input, Machine, Said, Words};
 use super::{Fault, LEADER, NEXT_LEADER, Rounds, Rule, TICK_MILLIS, Tick};
 
-const GO_ROUND: Tick = 20;
+/// Since ssv 2.5.0.
+const GO_ROUND: Tick = 15;
 const MEMBERS: [OperatorId; 4] = [OperatorId(1), OperatorId(2), OperatorId(3), OperatorId(4)];
 
 pub static CHAIN: LazyLock<ChainRules> =

@@ -38,7 +38,7 @@ const PLAIN: Rounds = Rounds {
     suspicions: false,
     slow_messages: 0,
     go_nodes: 0,
-    go_lead_ticks: 15,
+    go_lead_ticks: 10,
     without: &[],
 };
 const ALL_AT_ONCE: Rounds = Rounds {
@@ -158,7 +158,7 @@ fn a_next_leader_that_dies_in_the_slot_is_beyond_the_premises() {
 
 #[test]
 fn a_go_node_that_is_far_ahead_is_beyond_the_premises() {
-    let model = Rounds { go_nodes: 1, go_lead_ticks: 20, build_ticks: &[1, 21], ..PLAIN };
+    let model = Rounds { go_nodes: 1, go_lead_ticks: 15, build_ticks: &[1, 16], ..PLAIN };
     replay(&model, &breaks("rounds, a Go node far ahead", &model, PUBLISHED));
 }
 

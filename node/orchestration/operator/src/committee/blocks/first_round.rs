@@ -134,7 +134,8 @@ impl FirstRoundState<'_> {
         if !self.is_online(self.next_leader)
             || is_next_no_better
             || thresholds.has_quorum(self.heard.prepared.len())
-            || (!is_worthless && self.now > self.times.round_change_deadline())
+            || (!is_worthless
+                && (self.now > self.times.round_change_deadline() || self.is_next_leader_overdue()))
         {
             return RoundAction::Release;
         }
@@ -168,6 +169,14 @@ impl FirstRoundState<'_> {
         let are_counted = self.now >= since.saturating_add(self.times.network_delay_ms(2))
             || thresholds.has_partial_quorum(self.heard.left.len().saturating_add(1));
         if is_ready && are_counted { RoundAction::Leave } else { RoundAction::Stay }
+    }
+
+    /// Returns `true` if the next leader should have been heard by now, and was not. It may still count as
+    /// online, but holding a block back for that long would outlast the first round of a Go SSV node.
+    fn is_next_leader_overdue(&self) -> bool {
+        self.own != self.next_leader
+            && !self.heard.alive.contains(&self.next_leader)
+            && self.now >= self.times.heard_by
     }
 
     /// Returns `true` if this operator leads without a block, and the next leader is there to take over.

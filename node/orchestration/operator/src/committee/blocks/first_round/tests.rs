@@ -121,10 +121,22 @@ fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
     let own = |objection| Scene { own: 1, own_block: OwnBlockStatus::Unpaid, held: Some(objection), ..CALM };
     assert_eq!([at(HELD, own(Payee)), at(2_801, own(Payee))], [Leave, Release]);
     assert_eq!(at(2_801, own(OldParent)), Leave);
-    assert_eq!(at(1_501, Scene { since: 1_501, ..own(Payee) }), Release, "too late for the Go node's timer");
-    assert_eq!(at(HELD, Scene { hop: 400, ..own(Payee) }), Release, "too late for these links");
+    assert_eq!(at(2_000, Scene { since: 2_000, ..own(Payee) }), Leave);
+    assert_eq!(at(2_001, Scene { since: 2_001, ..own(Payee) }), Release, "too late for the Go node's timer");
+    assert_eq!(at(HELD, Scene { hop: 401, ..own(Payee) }), Release, "too late for these links");
     let alone = Scene { alive: &[1, 3, 4], ..own(Payee) };
     assert_eq!([at(HELD, alone), at(1_500, alone)], [Stay, Release]);
+}
+
+#[test]
+fn a_block_is_not_held_for_an_unheard_successor_until_go_nodes_leave_the_round() {
+    let leader = Scene { own: 1, own_block: OwnBlockStatus::Unpaid, held: Some(Payee), ..CALM };
+    for scene in [leader, holding(Payee), holding(UnknownParent)] {
+        let unheard = Scene { alive: &[1, 3, 4], ..scene };
+        assert_eq!([at(999, unheard), at(1_000, unheard)], [Stay, Release]);
+    }
+    let worthless = Scene { alive: &[1, 3, 4], ..holding(OldParent) };
+    assert_eq!(at(1_000, worthless), Stay, "only the second round can save this slot");
 }
 
 #[test]
