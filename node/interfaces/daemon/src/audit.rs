@@ -1,42 +1,35 @@
 //! The registry audit in the node: when it pauses, and how it is reported.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
-use common::time::unix_millis;
 use execution::IsBusy;
 use health::Reason;
 use operator::{Overview, SlotClock};
 use registry::{Audit, AuditState, Completeness};
 use types::NetworkRules;
+use types::rules::Timetable;
 use url::Url;
 
 use crate::config::NodeConfig;
 use crate::errors::usage;
 use crate::setup::execution_urls;
 
-/// Percent of a proposal's slot spent fetching and importing its block: at 12 s, until 1 s after attestations
-/// are due.
-const PROPOSING_UNTIL: u64 = 42;
-/// Percent into a proposal's slot from which our next block is built.
-const BUILDING_FROM: u64 = 75;
-
 /// Whether the execution client builds or imports a block of ours.
 pub(crate) fn near_proposals(clock: SlotClock, overview: Arc<ArcSwapOption<Overview>>) -> IsBusy {
     Arc::new(move || {
         let (Some(overview), Some(now)) = (overview.load_full(), clock.now()) else { return false };
-        let millis = unix_millis().saturating_sub(clock.slot_start_ms(now));
-        let percent = millis.saturating_mul(100) / clock.rules().network.slot_millis().max(1);
         let proposes = |slot| overview.has_own_proposal(slot) == Some(true);
-        is_near_proposal(percent, proposes(now), proposes(now.next()))
+        is_near_proposal(clock.times(), clock.time_into(now), proposes(now), proposes(now.next()))
     })
 }
 
 /// A third of each slot stays free even if all blocks are ours, as on a small network.
-const fn is_near_proposal(percent: u64, proposes: bool, proposes_next: bool) -> bool {
+fn is_near_proposal(times: Timetable, passed: Duration, proposes: bool, proposes_next: bool) -> bool {
     if proposes {
-        percent < PROPOSING_UNTIL || (proposes_next && percent >= BUILDING_FROM)
+        passed < times.audit_yields_until() || (proposes_next && passed >= times.audit_yields_from())
     } else {
         proposes_next
     }
@@ -115,7 +108,10 @@ mod tests {
     #[test]
     fn the_slot_before_a_proposal_and_its_first_part_are_left_to_it() {
         let busy = |proposes, next| {
-            (0..100).filter(|percent| is_near_proposal(*percent, proposes, next)).collect::<Vec<_>>()
+            let passed = |percent: u64| Duration::from_millis(percent * 120);
+            (0..100)
+                .filter(|percent| is_near_proposal(Timetable::PUBLIC, passed(*percent), proposes, next))
+                .collect::<Vec<_>>()
         };
         assert_eq!((busy(false, false).len(), busy(false, true).len()), (0, 100));
         assert_eq!(busy(true, false), (0..42).collect::<Vec<_>>());

@@ -138,9 +138,8 @@ impl SlotClock {
     pub async fn sleep_to_mid_next_slot(&self) {
         let now = unix_millis();
         let next = self.rules.slot_at(now).unwrap_or(Slot(0)).next();
-        let length = self.rules.network.slot_millis();
-        let rest = self.slot_start_ms(next).saturating_sub(now).min(length);
-        tokio::time::sleep(Duration::from_millis(rest.saturating_add(length / 2))).await;
+        let rest = self.slot_start_ms(next).saturating_sub(now).min(self.slot_millis());
+        tokio::time::sleep(Duration::from_millis(rest).saturating_add(self.times().checks_at())).await;
     }
 
     /// Sleeps until the wall clock reaches `unix_millis`, even if it is set back meanwhile.

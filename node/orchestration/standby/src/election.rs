@@ -7,13 +7,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use common::time::unix_millis;
 use health::{Code, Fitness, Reason, Report, Role, judge};
 use operator::{Lease as _, SlotClock};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use types::rules::Timetable;
 use types::{Epoch, Slot};
 use vault::Vault;
 
@@ -23,10 +23,6 @@ use crate::machine::Machine;
 use crate::member::Member;
 use crate::replica::Replica;
 
-/// Polls of the group's state per slot.
-const POLLS_PER_SLOT: u32 = 24;
-/// A machine is cut off once it lags another in committee messages for this many polls.
-const UNHEARD_POLLS: u32 = 6;
 /// Number of renewals per lease duration.
 const RENEWALS_PER_LEASE: u32 = 6;
 /// Time limit for etcd calls at shutdown.
@@ -67,9 +63,9 @@ fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool 
 /// How long another machine must be fitter before the holder hands over, `passed` into a slot: a shared
 /// outage may hit one of them first. A cut-off holder does not wait into the next slot, which it would claim
 /// and lose.
-fn handover_delay(slot_length: Duration, passed: Duration, health: &Report) -> Duration {
+fn handover_delay(times: Timetable, passed: Duration, health: &Report) -> Duration {
     let is_cut_off = health.has(Code::StandbyCutOff);
-    if is_cut_off && passed >= slot_length * 3 / 4 { Duration::ZERO } else { slot_length / 6 }
+    if is_cut_off && passed >= times.prompt_handover_from() { Duration::ZERO } else { times.handover_delay() }
 }
 
 /// Whether a duplicate instance check runs and the node is not barred.
@@ -116,7 +112,7 @@ impl Election {
     /// The longest time that [`Self::run`] takes to stop.
     #[must_use]
     pub fn closing(&self) -> Duration {
-        self.member.slot_length + LEAVE_TIMEOUT
+        self.member.times.slot() + LEAVE_TIMEOUT
     }
 
     /// Runs until `stop`. An active machine then finishes its slot and frees the lease.
@@ -159,7 +155,7 @@ impl Election {
             if has_lasted(&mut failing, failure.is_some(), self.member.lease_length) {
                 self.resign("cannot read the standby group from etcd").await;
             }
-            sleep(self.member.slot_length / POLLS_PER_SLOT).await;
+            sleep(self.member.times.group_poll()).await;
         }
     }
 
@@ -210,7 +206,7 @@ impl Election {
         }
 
         let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
-        let handover_delay = handover_delay(member.slot_length, self.time_into(self.clock.slot()), &health);
+        let handover_delay = handover_delay(member.times, self.clock.time_into(self.clock.slot()), &health);
         if has_lasted(&mut self.outdone_since, is_outdone && member.term().is_some(), handover_delay) {
             self.finish_slot().await;
             self.resign(&self.report.obstacles.join("; ")).await;
@@ -219,7 +215,7 @@ impl Election {
             member.group.release(&holder).await?;
         }
         // The fitter machine may be stuck.
-        let is_overdue = has_lasted(&mut self.vacant_since, state.holder.is_none(), member.slot_length);
+        let is_overdue = has_lasted(&mut self.vacant_since, state.holder.is_none(), member.times.slot());
         if let (Some(head), None, Some(lease)) = (&state.head, state.holder, lease)
             && fitness != Fitness::Barred
             && (!is_outdone || is_overdue)
@@ -262,7 +258,7 @@ impl Election {
         }
         self.member.shared().head = Some(stored.head);
         if state.holder.is_none()
-            || self.merged_at.is_none_or(|at| at.elapsed() >= self.member.slot_length / 2)
+            || self.merged_at.is_none_or(|at| at.elapsed() >= self.member.times.group_merge_pause())
         {
             self.merged_at = None;
             self.replica.follow(stored).await?;
@@ -280,7 +276,7 @@ impl Election {
     ) -> Vec<Reason> {
         let member = &self.member;
         let is_stuck =
-            member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
+            member.shared().scheduled.is_some_and(|at| at.elapsed() > member.times.slot() * STUCK_SLOTS);
         let bars = [
             unfollowed.map(StandbyError::reason),
             (!runs).then_some(Reason::StandbyStarting),
@@ -312,7 +308,7 @@ impl Election {
         let heard = self.member.shared().heard;
         let waiting = self.unheard.filter(|(slot, _)| *slot > heard);
         self.unheard = (latest > heard).then(|| waiting.unwrap_or((latest, Instant::now())));
-        let max_lag = self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS;
+        let max_lag = self.member.times.cut_off_lag();
         let epoch = self.clock.epoch();
         let is_new = self.is_joining && *self.joined.get_or_insert(epoch) == epoch;
         let is_twin =
@@ -330,22 +326,18 @@ impl Election {
     /// Claims no later slot, and waits until the duties of this one are done or the successor needs the lease
     /// for the next one.
     pub(crate) async fn finish_slot(&self) {
-        let length = self.member.slot_length;
+        let times = self.member.times;
         let slot = self.clock.slot();
         self.member.shared().last_slot = Some(slot);
-        let passed = self.time_into(slot);
+        let passed = self.clock.time_into(slot);
         let finished = async {
             // The duties may not be scheduled yet.
-            sleep((length / 3).saturating_sub(passed)).await;
+            sleep(times.handover_from().saturating_sub(passed)).await;
             while self.machine.is_busy(slot) {
-                sleep(length / POLLS_PER_SLOT).await;
+                sleep(times.group_poll()).await;
             }
         };
-        let _overdue = timeout((length * 7 / 8).saturating_sub(passed), finished).await;
-    }
-
-    fn time_into(&self, slot: Slot) -> Duration {
-        Duration::from_millis(unix_millis().saturating_sub(self.clock.slot_start_ms(slot)))
+        let _overdue = timeout(times.handover_until().saturating_sub(passed), finished).await;
     }
 
     /// Ends this machine's term, if it has one.
@@ -367,7 +359,7 @@ async fn keep_lease(member: &Member, lease: &watch::Sender<Option<i64>>) {
         // A machine that cannot read its history or its group lets the lease expire, and with it a report
         // that may still say "eligible".
         let hangs =
-            member.shared().polled.is_some_and(|at| at.elapsed() > member.slot_length + member.lease_length);
+            member.shared().polled.is_some_and(|at| at.elapsed() > member.times.slot() + member.lease_length);
         let needs_new = match current {
             Some(_) if hangs => false,
             Some(id) => matches!(etcd.renew(id).await, Ok(false)),
@@ -393,11 +385,12 @@ mod tests {
 
     #[test]
     fn only_a_holder_that_is_cut_off_late_in_a_slot_hands_over_at_once() {
-        let (slot, second) = (Duration::from_secs(12), Duration::from_secs(1));
+        let times = Timetable::PUBLIC;
+        let second = Duration::from_secs(1);
         let handover_delay =
-            |passed, reason| handover_delay(slot, passed, &judge(vec![reason], Role::Operator));
+            |passed, reason| handover_delay(times, passed, &judge(vec![reason], Role::Operator));
         // If the holder was to lead, its committee is silent until the first round ends.
-        let noticed = slot / 2 + slot / POLLS_PER_SLOT * UNHEARD_POLLS;
+        let noticed = second * 6 + times.cut_off_lag();
         assert_eq!(handover_delay(noticed, Reason::StandbyCutOff), Duration::ZERO);
         assert_eq!(handover_delay(noticed - second, Reason::StandbyCutOff), second * 2);
         assert_eq!(handover_delay(noticed, Reason::StandbyJoining), second * 2);

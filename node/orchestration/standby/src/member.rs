@@ -10,6 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
+use types::rules::Timetable;
 use vault::group::{FencedWriter, Position, ReplicatedRow};
 
 use crate::clock_jumps::ClockJumps;
@@ -45,7 +46,7 @@ pub struct Member {
     pub(crate) id: u64,
     pub(crate) group: Arc<Group>,
     pub(crate) lease_length: Duration,
-    pub(crate) slot_length: Duration,
+    pub(crate) times: Timetable,
     runtime: Handle,
     shared: Mutex<Shared>,
 }
@@ -88,7 +89,7 @@ impl Member {
             id: rand::random(),
             group: Arc::new(group),
             lease_length,
-            slot_length,
+            times: Timetable::new(slot_length),
             runtime: Handle::current(),
             shared,
         }
@@ -134,7 +135,7 @@ impl Member {
     }
 
     pub(crate) fn clock_has_jumped(&self) -> bool {
-        self.shared().jumps.has_jumped_within(self.slot_length * CLOCK_SETTLING_SLOTS)
+        self.shared().jumps.has_jumped_within(self.times.slot() * CLOCK_SETTLING_SLOTS)
     }
 
     pub(crate) fn shared(&self) -> MutexGuard<'_, Shared> {

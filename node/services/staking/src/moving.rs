@@ -424,7 +424,7 @@ impl<'a> Mover<'a> {
                 return Err(error);
             }
             self.registry.out.note(format_args!("trying again: {error}"));
-            tokio::time::sleep(std::time::Duration::from_millis(self.registry.rules.slot_millis() / 4)).await;
+            tokio::time::sleep(self.registry.rules.times().move_retry_pause()).await;
         }
     }
 }

@@ -9,4 +9,5 @@ mod features;
 mod handbook;
 mod references;
 mod rooms;
+mod timetable;
 mod words;

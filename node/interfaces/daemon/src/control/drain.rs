@@ -2,20 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use common::time::unix_millis;
 use journal::{DutyRole, Outcome};
 use types::Slot;
+use types::rules::Timetable;
 
 use super::Drained;
 use crate::node::RunningNode;
 
-/// Checks of the running duties per slot.
-const CHECKS_PER_SLOT: u64 = 48;
-/// Percent of a slot after which aggregates, the last duties to need consensus, have begun.
-const DUTIES_BEGUN: u64 = 70;
-/// Percent of a slot after which duties are not waited for: those of a committee without a quorum run for an
-/// epoch.
-const DUTIES_OVERDUE: u64 = 90;
 /// Slots without a ready beacon node after which unknown proposers are no longer waited for.
 const OUTAGE_SLOTS: u64 = 2;
 
@@ -57,30 +50,31 @@ pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> a
         let (Some(overview), Some(known)) = (signing, started) else {
             return Ok(Drained { last_slot: None });
         };
-        let (now, slot_millis) = (known.clock.slot(), known.clock.rules().network.slot_millis());
-        let millis = unix_millis().saturating_sub(known.clock.slot_start_ms(now));
-        let percent = millis.saturating_mul(100) / slot_millis.max(1);
-        let duties = if percent < DUTIES_BEGUN { Vec::new() } else { overview.duties(now)? };
+        let now = known.clock.slot();
+        let times = known.clock.times();
+        let passed = known.clock.time_into(now);
+        let duties = if passed < times.stop_from() { Vec::new() } else { overview.duties(now)? };
         let running: Vec<_> =
             duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
         // Known proposals count in an outage too: a beacon node may be back in time for them.
         let is_cut_off = outage.is_lasting(node.beacon.status().is_ready(), now);
         let proposes = |slot| overview.has_own_proposal(slot).or_else(|| is_cut_off.then_some(false));
-        match find_obstacle(now, percent, &running, slots, proposes) {
+        match find_obstacle(times, now, passed, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
             Some(why) if began.elapsed() >= timeout => anyhow::bail!(
                 "the node keeps running: no safe time to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
                 timeout.as_secs()
             ),
-            Some(_) => tokio::time::sleep(Duration::from_millis(slot_millis / CHECKS_PER_SLOT)).await,
+            Some(_) => tokio::time::sleep(times.stop_poll()).await,
         }
     }
 }
 
-/// Why not to stop at `percent` into the slot `now`, if so.
+/// Why not to stop when `passed` into the slot `now`, if so.
 fn find_obstacle(
+    times: Timetable,
     now: Slot,
-    percent: u64,
+    passed: Duration,
     running: &[DutyRole],
     slots: u64,
     proposes: impl Fn(Slot) -> Option<bool>,
@@ -94,8 +88,8 @@ fn find_obstacle(
             Some(true) => Some(Obstacle::Proposal(slot)),
             None => Some(Obstacle::UnknownProposer(slot)),
         });
-    let done_from = if running.is_empty() { DUTIES_BEGUN } else { DUTIES_OVERDUE };
-    ahead.or_else(|| (!(done_from..100).contains(&percent)).then_some(Obstacle::Duties))
+    let done_from = if running.is_empty() { times.stop_from() } else { times.forced_stop_from() };
+    ahead.or_else(|| (!(done_from..times.slot()).contains(&passed)).then_some(Obstacle::Duties))
 }
 
 #[cfg(test)]
@@ -113,7 +107,10 @@ mod tests {
     #[test]
     fn a_stop_waits_for_this_slots_duties_and_keeps_clear_of_proposals() {
         let proposes = |slot: Slot| (slot < Slot(32)).then_some(slot == Slot(20));
-        let at = |now, percent, running: &[DutyRole]| find_obstacle(Slot(now), percent, running, 4, proposes);
+        let at = |now, percent: u64, running: &[DutyRole]| {
+            let passed = Duration::from_millis(percent * 120);
+            find_obstacle(Timetable::PUBLIC, Slot(now), passed, running, 4, proposes)
+        };
         assert_eq!([at(15, 80, &[]), at(20, 80, &[]), at(27, 80, &[])], [None, None, None]);
         assert_eq!(at(16, 80, &[]), Some(Obstacle::Proposal(Slot(20))));
         assert_eq!(at(20, 99, &[DutyRole::Proposer]), Some(Obstacle::Proposal(Slot(20))));

@@ -38,8 +38,6 @@ const SUSPECT_EPOCHS: u64 = 2;
 const BUDGET: usize = 1 << 18;
 /// Minimum budget cost of one slashing.
 pub(super) const MIN_COST: usize = BUDGET / 64;
-/// The validator list is cached for a slot divided by this. Building it takes a pass over all of them.
-const CACHE_SLOT_DIVISOR: u32 = 12;
 /// Timeout of one block search, in slots.
 const SEARCH_SLOTS: u32 = 4;
 /// Validators per request. With all in one, a large operator would time out on a slow node.
@@ -169,7 +167,7 @@ impl Watch {
     }
 
     fn slot(&self) -> Duration {
-        Duration::from_millis(self.clock.rules().network.slot_millis())
+        self.clock.times().slot()
     }
 
     fn is_recent(&self, epoch: Epoch) -> bool {
@@ -191,7 +189,7 @@ impl Watch {
                 heard = slashings.next() => heard,
             };
             let Some(heard) = heard else { return };
-            if listed.elapsed() >= self.slot() / CACHE_SLOT_DIVISOR {
+            if listed.elapsed() >= self.clock.times().slashings_cache() {
                 (ours, listed) = (Arc::new(by_index((self.ours)())), Instant::now());
             }
             let accused = self.accuse(&heard, &ours);

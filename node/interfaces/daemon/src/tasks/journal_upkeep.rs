@@ -20,7 +20,7 @@ pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken)
     let work = async {
         loop {
             let slot_millis = clock.rules().network.slot_millis();
-            let at = clock.slot_start_ms(clock.slot().next()).saturating_add(slot_millis / 6 * 5);
+            let at = clock.at(clock.slot().next(), clock.times().idle_from());
             let wait = at.saturating_sub(unix_millis()).min(slot_millis.saturating_mul(2));
             sleep(Duration::from_millis(wait)).await;
             let done = tidy(&log, &clock).await;

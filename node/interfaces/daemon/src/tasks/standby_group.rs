@@ -45,7 +45,7 @@ impl Machine for Candidate {
 }
 
 fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
-    Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))
+    Duration::from_secs(section.lease_s.unwrap_or(rules.times().lease().as_secs()).max(SHORTEST_LEASE_S))
 }
 
 fn read_optional_pem(key: &str, path: Option<&Path>) -> Result<Option<Zeroizing<String>>> {

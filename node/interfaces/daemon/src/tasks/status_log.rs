@@ -18,8 +18,6 @@ use crate::node::{Known, RunningNode};
 
 /// Check interval while the node is not ready, so that startup and recovery are logged at once.
 const UNREADY_PAUSE: Duration = Duration::from_secs(1);
-/// When the summary is logged, in twelfths of a slot: after the attestations' rounds.
-const SUMMARY_TWELFTHS: u64 = 11;
 
 /// Readiness as it was logged last.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -61,8 +59,7 @@ pub(crate) async fn run(node: Arc<RunningNode>) -> anyhow::Result<()> {
 }
 
 fn summary_millis(known: &Known, slot: Slot) -> u64 {
-    let offset = (known.clock.rules().network.slot_millis() / 12).saturating_mul(SUMMARY_TWELFTHS);
-    known.clock.slot_start_ms(slot).saturating_add(offset)
+    known.clock.at(slot, known.clock.times().summary_at())
 }
 
 /// At most a slot, whatever the clock does.

@@ -5,13 +5,13 @@
 //! later. So they follow the present until the duplicate instance search has ended.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Context;
 use common::time::{unix_millis, unix_seconds};
 use operator::{Overview, ShareLoader};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
+use types::rules::Timetable;
 use vault::{HistoryBackup, Vault, interchange};
 
 /// After this much silence, the operator may have run elsewhere. Even with one validator, it speaks at
@@ -45,7 +45,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
 pub(crate) struct Takeover {
     vault: Arc<Vault>,
     armer: Arc<ShareLoader>,
-    slot: Duration,
+    times: Timetable,
 }
 
 impl Takeover {
@@ -67,10 +67,10 @@ impl Takeover {
         if !is_provisional && silent_for < LONG_ABSENCE_MILLIS {
             return Ok(None);
         }
-        let takeover = Self { vault, armer, slot: Duration::from_millis(chain.network.slot_millis()) };
+        let takeover = Self { vault, armer, times: chain.network.times() };
         while let Err(error) = takeover.raise().await {
             tracing::warn!("{PAUSED}: {error:#}");
-            tokio::time::sleep(takeover.slot).await;
+            tokio::time::sleep(takeover.times.slot()).await;
         }
         Ok(Some(takeover))
     }
@@ -87,7 +87,7 @@ impl Takeover {
                 tracing::warn!("{PAUSED}: {error:#}");
             }
             was_paused = failure.is_some();
-            tokio::time::sleep(self.slot / 4).await;
+            tokio::time::sleep(self.times.takeover_poll()).await;
         }
         overview.hold_duplicate_search(false);
         Ok(spawn_blocking(move || self.vault.confirm_restore()).await??)

@@ -245,9 +245,7 @@ async fn rehearse_start(operator: OperatorId, config: &NodeConfig, known: &Known
 }
 
 async fn sleep_to_mid_slot(Known { clock, .. }: &Known, slot: Slot) {
-    clock
-        .sleep_until(clock.slot_start_ms(slot).saturating_add(clock.rules().network.slot_millis() / 2))
-        .await;
+    clock.sleep_until(clock.at(slot, clock.times().checks_at())).await;
 }
 
 /// Waits until the node is ready and has a mesh on each of its subnets: any node misses messages just after

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use network::{InboundMessage, Network, NetworkConfig, NetworkEvent, NetworkHandle, PeerState, Verdict};
 use tokio::sync::mpsc;
-use types::rules::ForkLifecycle;
+use types::rules::{ForkLifecycle, whole_millis};
 use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::context::Context;
@@ -27,14 +27,7 @@ use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::used_slots::SentSlots;
 use crate::state::subscriptions::GossipSubscriptions;
 
-/// The duplicate instance search measures time in twelfths of a slot. On public networks, a twelfth is one
-/// second.
-const TWELFTHS_PER_SLOT: u64 = 12;
-/// The deadline for having a gossip peer, in twelfths of the slot. Without a peer by then, we could miss a
-/// duplicate instance's attestation messages, so the search for one is inconclusive in that slot.
-const PEERS_DEADLINE_TWELFTHS: u64 = 3;
-/// When the probes for a duplicate instance are sent. Each entry holds the start and end of a time window, in
-/// twelfths of the slot, and the QBFT round of the probe.
+/// The QBFT round of each probe for a duplicate instance. The timetable gives each a time window.
 ///
 /// The time within the window is random. If two instances probed at the same moment, peers would forward only
 /// one of the probes.
@@ -42,14 +35,10 @@ const PEERS_DEADLINE_TWELFTHS: u64 = 3;
 /// The windows start after the slot's consensus has normally ended. An answer is a QBFT round change, so
 /// peers then refuse the answering node's messages for earlier rounds, which would disturb a running
 /// consensus. Probes use rounds 1 and 3, and their answers use rounds 2 and 4.
-const PROBE_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
+const PROBE_ROUNDS: [Round; 2] = [Round(1), Round(3)];
 /// Maximum number of slots that the search for a duplicate instance waits for a peer to add us to its gossip
 /// mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
-/// When the node switches from the temporary peer id, under which it searches for a duplicate instance, to
-/// its own peer id, in twelfths of the slot. The rest of the slot is for finding peers before duties start.
-/// Switching earlier could disturb the connections of a duplicate that has the same peer id.
-const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
 /// Starts searches for a duplicate instance (another process that runs with this operator's key), and holds
 /// the state that they need.
@@ -218,8 +207,9 @@ impl DuplicateSearch<'_> {
     /// slot ends.
     async fn search_slot(&mut self, slot: Slot) -> SearchOutcome {
         let searcher = self.searcher;
+        let clock = &searcher.context.clock;
         self.join_topics().await;
-        if !self.listen_until_slot_offset(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
+        if !self.listen_until(clock.at(slot, clock.times().search_peers_due())).await {
             return SearchOutcome::Inconclusive;
         }
         if !self.has_forwarding_peer().await {
@@ -230,11 +220,11 @@ impl DuplicateSearch<'_> {
         if has_committee && !self.send_probes(slot).await {
             return SearchOutcome::Inconclusive;
         }
-        if !self.listen_until_slot_offset(slot, OWN_PEER_ID_AT_TWELFTHS, 0).await {
+        if !self.listen_until(clock.at(slot, clock.times().own_peer_id_at())).await {
             return SearchOutcome::Inconclusive;
         }
         self.switch_to_own_peer_id().await;
-        if !self.listen_until_slot_offset(slot, TWELFTHS_PER_SLOT, 0).await {
+        if !self.listen_until(clock.slot_start_ms(slot.next())).await {
             return SearchOutcome::Inconclusive;
         }
         if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
@@ -260,10 +250,10 @@ impl DuplicateSearch<'_> {
             return false;
         }
         let mut is_out = false;
-        for (from, to, round) in PROBE_WINDOWS_TWELFTHS {
-            let twelfth = searcher.context.clock.slot_millis() / TWELFTHS_PER_SLOT;
-            let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
-            if !self.listen_until_slot_offset(slot, from, delay).await {
+        let clock = &searcher.context.clock;
+        for (from, round) in clock.times().search_probes_from().into_iter().zip(PROBE_ROUNDS) {
+            let delay = rand::random_range(0..=whole_millis(clock.times().search_probe_window()));
+            if !self.listen_until(clock.at(slot, from).saturating_add(delay)).await {
                 return false;
             }
             let probe = DuplicateProbe { kind: ProbeKind::Question, slot, round };
@@ -336,14 +326,6 @@ impl DuplicateSearch<'_> {
         context.identity.duplicate_detector().set_stage(SearchStage::Silent);
     }
 
-    /// Listens for a duplicate instance until `twelfths` twelfths of `slot` and `extra_ms` milliseconds have
-    /// passed. Returns `false` if the clock was set back.
-    async fn listen_until_slot_offset(&mut self, slot: Slot, twelfths: u64, extra_ms: u64) -> bool {
-        let clock = &self.searcher.context.clock;
-        let since = clock.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
-        self.listen_until(clock.slot_start_ms(slot).saturating_add(since).saturating_add(extra_ms)).await
-    }
-
     /// Listens for a duplicate instance until `unix_millis`. Returns `false` if the clock was set back.
     async fn listen_until(&mut self, unix_millis: u64) -> bool {
         let Self { searcher, network, events, .. } = self;
@@ -382,12 +364,12 @@ mod tests {
             NetworkRules::from_toml(include_str!("../../../../rules/types/samples/local.toml")).unwrap();
         for rules in [NetworkRules::builtin("mainnet").unwrap(), local] {
             for beacon in [BeaconFork::Fulu, BeaconFork::Gloas] {
-                for (from, to, round) in PROBE_WINDOWS_TWELFTHS {
+                for (from, round) in rules.times().search_probes_from().into_iter().zip(PROBE_ROUNDS) {
                     let forks = SlotForks { ssv: SsvFork::Alan, beacon };
-                    let since = rules.slot_millis() * from / TWELFTHS_PER_SLOT;
+                    let since = whole_millis(from);
                     let clock = rules.estimated_round(forks, RunnerRole::Committee, since).unwrap();
                     assert!(round.next() <= clock.next(), "{round} at {since} ms");
-                    assert!(from < to && to < OWN_PEER_ID_AT_TWELFTHS);
+                    assert!(from + rules.times().search_probe_window() < rules.times().own_peer_id_at());
                 }
             }
         }

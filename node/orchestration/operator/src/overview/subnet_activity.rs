@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use types::rules::whole_millis;
 use types::{CommitteeId, OperatorId, Slot, SsvFork, SubnetId};
 
 use super::Overview;
@@ -86,7 +87,8 @@ impl Overview {
     /// Returns `true` if our clock is so wrong that timely messages fail validation.
     pub(super) fn is_clock_out_of_sync(&self, directory: &RegistrySnapshot, now: Slot) -> bool {
         let offset = self.guards.clock_state().ahead_millis.unwrap_or(0).unsigned_abs();
-        offset > self.clock.slot_millis() / 3 || self.peer_slot_if_ahead(directory, now).is_some()
+        offset > whole_millis(self.clock.times().deafening_clock_offset())
+            || self.peer_slot_if_ahead(directory, now).is_some()
     }
 }
 

@@ -17,6 +17,7 @@ use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use health::LIVENESS_FLAGS;
 use tokio::task::spawn_blocking;
+use types::rules::whole_millis;
 use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 use vault::{SignerId, Vault};
 
@@ -28,10 +29,6 @@ use crate::state::directory::RegistrySnapshot;
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// The look comes this part of a slot before its end: after the aggregates, and in time for the next slot.
-const LOOK_DIVISOR: u64 = 6;
-/// A missing answer is first asked for again after this part of a slot.
-const RETRY_DIVISOR: u64 = 24;
 /// The chain tells about an epoch once the next one is over.
 const CHAIN_LAG_EPOCHS: u64 = 2;
 
@@ -57,7 +54,7 @@ pub(crate) struct LivenessWatch {
 impl LivenessWatch {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        let first_retry = self.clock.slot_millis() / RETRY_DIVISOR;
+        let first_retry = whole_millis(self.clock.times().liveness_retry_pause());
         let mut retry = first_retry;
         loop {
             if let Some(slot) = self.clock.now() {
@@ -75,7 +72,7 @@ impl LivenessWatch {
     }
 
     fn look_time(&self, slot: Slot) -> u64 {
-        self.clock.slot_start_ms(slot.next()).saturating_sub(self.clock.slot_millis() / LOOK_DIVISOR)
+        self.clock.at(slot, self.clock.times().idle_from())
     }
 
     fn is_late_in(&self, slot: Slot) -> bool {

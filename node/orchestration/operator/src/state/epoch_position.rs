@@ -38,11 +38,9 @@ impl EpochPosition {
         }
     }
 
-    /// Returns the start of the last sixth of `slot`, in Unix milliseconds. All duties of the slot are past
-    /// their due time by then: aggregates at two thirds of the slot, and payload attestations at three
-    /// quarters.
+    /// Returns when all duties of `slot` are past their due time, in Unix milliseconds.
     pub(crate) fn idle_start_millis(rules: &ChainRules, slot: Slot) -> u64 {
-        rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
+        rules.millis_at(slot, rules.network.times().idle_from())
     }
 
     /// Returns `true` if non-urgent beacon node requests may be sent now: the slot's duties are done, and it

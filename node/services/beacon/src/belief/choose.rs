@@ -11,9 +11,7 @@ use std::cmp::Reverse;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 use types::Slot;
-
-/// Delay before a failed beacon node is retried.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
+use types::rules::Timetable;
 
 /// A node's response.
 #[derive(Debug)]
@@ -77,7 +75,7 @@ where
         let answer = ask(node);
         Either::Left(async move {
             if is_retry {
-                sleep(RETRY_DELAY).await;
+                sleep(Timetable::PUBLIC.retry_pause()).await;
             }
             (node, Some(answer.await))
         })

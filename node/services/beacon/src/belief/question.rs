@@ -4,6 +4,7 @@ use crate::belief::Belief;
 use crate::http::event::NodeId;
 use std::cmp::Reverse;
 use std::time::Duration;
+use types::rules::Timetable;
 use types::{Epoch, Root, Slot};
 
 /// Slots that a beacon node may lag without being ranked lower for a plain read.
@@ -11,12 +12,6 @@ const READ_SLACK: u64 = 4;
 
 /// A node whose head is at most so many slots older than a block's parent may get that parent any moment.
 const NEARLY_THERE: u64 = 2;
-
-/// Attestation data on an older head will do from 1/6 of a slot (2 s of 12 s) before aggregates are due, as
-/// another attempt could miss those.
-const LAST_CHANCE_SLOT_DIVISOR: u32 = 6;
-/// A node with a newer head is awaited until 1/12 of a slot before then, which is left for consensus.
-const LAST_RESORT_SLOT_DIVISOR: u32 = 12;
 
 /// When attestation data are requested, and when they stop counting for aggregates; both from the start of
 /// their slot.
@@ -130,14 +125,15 @@ impl Question {
     pub fn attestation(belief: Belief, slot: Slot, wait: Duration, times: SlotTimes) -> Self {
         let into_epoch = slot.get().checked_rem(belief.slots_per_epoch).unwrap_or_default();
         let floor = belief.agreed_head().min(Some(slot.saturating_sub(into_epoch)));
+        let timetable = Timetable::new(times.length);
         // Once the aggregates are made there is nothing left to hurry for.
         let left = times.aggregates_due.checked_sub(times.elapsed);
-        let last_resort = left.map(|left| left.saturating_sub(times.length / LAST_RESORT_SLOT_DIVISOR));
+        let last_resort = left.map(|left| left.saturating_sub(timetable.newer_head_margin()));
         Self {
             limit: slot,
             expected: belief.head_event().filter(|head| head.slot <= slot).map(|head| head.block),
             floor,
-            takes_stale: left <= Some(times.length / LAST_CHANCE_SLOT_DIVISOR),
+            takes_stale: left <= Some(timetable.stale_data_margin()),
             last_resort: last_resort.map(|after| after.max(wait)),
             least: Grade::Stale(floor),
             best_possible: Some(slot),

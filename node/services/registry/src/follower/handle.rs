@@ -70,11 +70,11 @@ impl Timing {
     /// before duties begin: more than a day of a public network, and all of a local one.
     #[must_use]
     pub fn of(rules: &NetworkRules) -> Self {
-        let slot = Duration::from_millis(rules.slot_millis());
+        let slot = rules.times().slot();
         let stale_slots =
             u32::try_from(rules.slots_per_epoch()).unwrap_or(u32::MAX).saturating_add(1).max(25);
         Self {
-            poll: (slot / 6).clamp(Duration::from_millis(200), Duration::from_secs(2)),
+            poll: rules.times().execution_poll(),
             poll_with_subscription: slot,
             request: Duration::from_secs(10),
             backoff_least: Duration::from_millis(500),

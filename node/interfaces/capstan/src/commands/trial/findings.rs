@@ -177,7 +177,7 @@ fn check_responses(question: BeaconQuery, answers: &ResponseStats, rules: &Netwo
         detail += &format!(", the slowest in {}", millis(*slowest));
     }
     detail.extend(last_failure.iter().map(|failure| format!("; the last failure: {failure}")));
-    let is_slow = slowest.as_millis() > u128::from(rules.slot_millis() / 6);
+    let is_slow = *slowest > rules.times().slow_trial_answer();
     if question == BeaconQuery::Block && failed == asked {
         let advice = "some beacon nodes refuse to build a block for another node's validator or without a signature: if so, use --no-block";
         return Grade::Skipped.of(question.name(), detail, advice);

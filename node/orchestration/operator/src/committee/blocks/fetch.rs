@@ -16,6 +16,7 @@ use duty::runner::FetchedData;
 use duty::{Input, Warning};
 use tokio::time::Instant;
 use tokio::time::timeout;
+use types::rules::whole_millis;
 use types::{Address, SignatureBytes, Slot};
 
 use crate::clock::unix_millis;
@@ -28,12 +29,6 @@ use crate::committee::blocks::settings::LOCAL;
 use crate::committee::{CommitteeEvent, Context, DutyRun, EffectExecutor};
 use crate::ledger::scope::DutyScope;
 use crate::state::directory::OwnValidator;
-
-/// Delay before a failed block request is repeated.
-const RETRY_DELAY: Duration = Duration::from_millis(100);
-/// A leader passes once its requests have failed for 1/24 of a slot (0.5 s of 12 s). A shorter failure may be
-/// a hiccup, and a leader that has passed cannot go back.
-const HICCUP_SLOT_DIVISOR: u64 = 24;
 
 impl EffectExecutor {
     /// Requests a block in the background, and sends the result to the runner.
@@ -51,7 +46,7 @@ impl EffectExecutor {
             let note = |error: &str| {
                 context.record_beacon_error(scope, error);
                 let failing = first_failure.get_or_init(Instant::now).elapsed();
-                if failing >= Duration::from_millis(context.clock.slot_millis() / HICCUP_SLOT_DIVISOR) {
+                if failing >= context.clock.times().block_failure_wait() {
                     mailbox.try_send(CommitteeEvent::BlockRequestFailed(id));
                 }
             };
@@ -105,7 +100,7 @@ impl BlockFetcher<'_> {
 
         let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
-        let took = now.saturating_sub(began.max(delay));
+        let took = now.saturating_sub(began.max(whole_millis(delay)));
         let times = RoundDeadlines::for_proposal(&rules.network, fork, began);
         // Operators that run the Go SSV node leave the first QBFT round when their timers expire, even if the
         // second round's leader is offline. If that leader seems offline, only the first round can succeed,
@@ -172,15 +167,15 @@ impl BlockFetcher<'_> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, general) = (&context.clock, &context.proposals);
         let settings = &*own.map_or(Cow::Borrowed(general), |own| general.for_owner(own.owner));
-        let (start, rules) = (clock.slot_start_ms(slot), clock.rules());
+        let rules = clock.rules();
         let times = BlockRequestTimes::new(&rules.network, rules.forks_at(slot).beacon, settings);
-        clock.sleep_until(start.saturating_add(times.delay)).await;
+        clock.sleep_until(clock.at(slot, times.delay)).await;
         let is_undecided = || !is_decided.load(Ordering::Relaxed);
         // A head event for this slot suggests that the other operators have published the block, and we
         // missed their messages. It stops only the retries, because one faulty beacon node can send it.
         let should_retry = || is_undecided() && !context.guards.heads.has_block_at(slot);
-        while is_undecided() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
-            let elapsed = unix_millis().saturating_sub(start);
+        while is_undecided() && unix_millis() < clock.at(slot, clock.times().block_requests_until()) {
+            let elapsed = clock.time_into(slot);
             let (boost, builders) = match origin {
                 BlockOrigin::Any => (settings.boost_factor(), context.builder_config_for(scope, settings)),
                 BlockOrigin::Local => (LOCAL, BuilderConfig::default()),
@@ -190,8 +185,8 @@ impl BlockFetcher<'_> {
                 boost,
                 builders,
                 fee_recipient: own.map(|own| context.wanted_fee_recipient(own, slot)),
-                wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
-                last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
+                wait: times.best_block_wait(elapsed),
+                last_resort: times.local_fallback(elapsed),
                 oldest_parent: context.guards.heads.oldest_parent(slot),
                 ..BlockRequest::new(slot, randao)
             };
@@ -214,7 +209,7 @@ impl BlockFetcher<'_> {
                     break;
                 }
             }
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(clock.times().retry_pause()).await;
         }
         None
     }

@@ -11,6 +11,7 @@ use duty::Input;
 use journal::BlockFault;
 use qbft::Value;
 use types::consensus_data::ProposerConsensusData;
+use types::rules::whole_millis;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
 use crate::committee::Context;
@@ -27,10 +28,6 @@ use crate::state::directory::{Committee, OwnValidator};
 /// Maximum number of proposed blocks kept for one duty. There are two QBFT rounds, and gossip relays at most
 /// two different proposals of each round's leader.
 const MAX_PROPOSALS: usize = 4;
-
-/// Number of times per slot (every 0.1 s of 12 s) that an operator re-evaluates whether to leave a block
-/// proposal's first QBFT round, while it is waiting for one of that round's deadlines.
-const RECHECKS_PER_SLOT: u64 = 120;
 
 /// A block that a QBFT leader has proposed, and our objection to its parent or fee recipient, if any.
 struct ProposedBlock {
@@ -182,7 +179,7 @@ impl ProposalMonitor {
         };
         match first.next_action() {
             RoundAction::Stay if first.needs_recheck_timer() => {
-                ProposalAction::RecheckBlock(rules.network.slot_millis() / RECHECKS_PER_SLOT)
+                ProposalAction::RecheckBlock(whole_millis(rules.network.times().first_round_poll()))
             }
             RoundAction::Stay => ProposalAction::Nothing,
             RoundAction::Release => self.release_withheld_block(),

@@ -16,12 +16,9 @@ use types::rules::RoundEnd;
 use types::{Decode, MsgType, QbftMessage, QbftMessageType, Round, RunnerRole};
 
 use crate::clock::unix_millis;
-use crate::committee::duties::precedence::YIELD_SLOT_DIVISOR;
 use crate::committee::{Context, DutyId, DutyRun};
 use crate::state::ranks::PriorityTier;
 
-/// Messages that follow each other within a round: round change, proposal, prepare and commit.
-const STEPS_PER_ROUND: u32 = 4;
 /// Congestion ends after this many quick rounds without a slow message.
 const CALM_ROUNDS: u32 = 2;
 /// Go nodes since April 2026 neither take nor relay a round that is further behind the clock than this.
@@ -35,10 +32,10 @@ pub(crate) struct Congestion(Mutex<BTreeMap<PriorityTier, Instant>>);
 impl Context {
     /// Records how long it took to sign and publish a message of `run`.
     pub(crate) fn record_send_time(&self, run: &DutyRun, took: Duration) {
-        let mut limit = self.quick_round() / STEPS_PER_ROUND;
+        let mut limit = self.clock.rules().network.timeouts.step();
         if run.duty.rank != PriorityTier::Established {
             // These wait for the working clusters on purpose, also on an idle machine.
-            limit += Duration::from_millis(self.clock.slot_millis()) / YIELD_SLOT_DIVISOR;
+            limit += self.clock.times().low_priority_wait();
         }
         if run.id.role() != RunnerRole::Committee || took <= limit {
             return;
@@ -57,7 +54,7 @@ impl Context {
         let left = self.time_left(run.id, Round(timeouts.quick_rounds).next())?;
         let may_wait = round > run.missed_round && left > Duration::from_millis(timeouts.slow_ms / 2);
         let may_wait = may_wait && self.is_relayed(run.id, round);
-        (may_wait && self.is_congested(run)).then(|| self.quick_round() / STEPS_PER_ROUND)
+        (may_wait && self.is_congested(run)).then(|| timeouts.step())
     }
 
     /// Returns the quick round that `message` asks for, if this node is too slow for it. The second round is

@@ -8,16 +8,13 @@ use std::sync::Arc;
 
 use duty::Input;
 use qbft::Instance;
-use types::rules::{ChainRules, RoundEnd};
+use types::rules::{ChainRules, RoundEnd, whole_millis};
 use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines::cutoff_round;
 use crate::committee::{CommitteeEvent, Context, DutyRun, EffectExecutor};
 use crate::state::directory::Committee;
-
-/// Two operators' clocks are assumed to differ by at most half of a short QBFT round (1 s of 2 s).
-const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
 /// Number of operators in the smallest committee. Only a committee of this size skips an offline leader's
 /// first QBFT round in a block proposal. With four operators, f + 1 is 2 and a quorum is 3. So once two
@@ -27,7 +24,7 @@ const MIN_COMMITTEE_SIZE: usize = 4;
 /// Returns `true` if `millis` into `slot` is clearly before a committee duty's first QBFT round times out,
 /// allowing for differences between the operators' clocks.
 pub(crate) fn is_before_first_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
-    let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
+    let latest = millis.saturating_add(whole_millis(rules.network.timeouts.clock_margin()));
     matches!(rules.round_end(slot, RunnerRole::Committee, Round::FIRST), Some(RoundEnd::SinceSlotStart(end)) if latest < end)
 }
 
@@ -94,7 +91,7 @@ impl SlotLeaders {
         // After round 1, do not skip an offline leader's round before its scheduled start. Peers ignore a
         // round change that is more than one round ahead of their clock, and we send ours only once.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
-        let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
+        let from = begins.saturating_add(whole_millis(rules.network.timeouts.clock_margin()));
         Some(SkippableRound { round, leader, from: Some(from) })
     }
 

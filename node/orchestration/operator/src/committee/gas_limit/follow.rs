@@ -60,8 +60,8 @@ impl CommitteeTask {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let last = id.slot.saturating_add(network.slots_per_epoch() / 2);
         let slots = if self.gas.last.is_some() { last.get().saturating_sub(now.get()) } else { 0 };
-        let millis = network.slot_millis().saturating_mul(slots).saturating_add(network.slot_millis() / 2);
-        Duration::from_millis(millis)
+        Duration::from_millis(network.slot_millis().saturating_mul(slots))
+            .saturating_add(network.times().gas_limit_wait())
     }
 
     /// Acts on the gas limit votes once f + 1 other operators have signed the same registration. If their

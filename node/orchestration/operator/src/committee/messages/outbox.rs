@@ -8,7 +8,6 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::task::JoinHandle;
 use types::Round;
@@ -26,9 +25,6 @@ pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
 /// Maximum number of non-urgent messages (selection proofs and registrations) that are published in one
 /// burst. A burst wakes the network threads of this node and its peers once, instead of once per message.
 const MAX_BURST: usize = 64;
-/// Queued messages wait at most 1/8 of a slot (1.5 s of 12 s) for the committee's attestations to finish.
-/// That is less than a QBFT round.
-const YIELD_SLOT_DIVISOR: u64 = 8;
 
 /// One committee's outgoing messages that wait to be signed and published.
 pub(crate) struct Outbox {
@@ -94,8 +90,7 @@ impl Outbox {
             // attesting at the same time, and verifying our messages would take CPU time from their
             // attestations. Meanwhile the messages stay queued, where they can still be dropped if they
             // become obsolete.
-            let slot_millis = self.context.clock.rules().network.slot_millis();
-            self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
+            self.decided.yield_to_attestations(self.context.clock.times().outbox_wait()).await;
             let (burst, broadcaster) = (self.take_next_batch(), self.broadcaster.clone());
             self.sending =
                 (!burst.is_empty()).then(|| tokio::spawn(async move { broadcaster.broadcast(burst).await }));

@@ -26,11 +26,11 @@ use crate::safety::clock_check::{self, BeaconTimes, MaxSignableSlots, REACH_EPOC
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::slashable::SigningGuards;
-use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningIoTimers};
+use crate::safety::slowness::SigningIoTimers;
 use crate::safety::waits::CallTimer;
 use crate::state::directory::RegistrySnapshot;
 
-pub(crate) use attestations::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
+pub(crate) use attestations::wait_for_verification;
 pub(crate) use database::ShareWatermarks;
 
 /// This operator's key share for each validator of a duty.
@@ -176,7 +176,7 @@ impl DutySigner {
     pub(crate) fn stalled_write_error(&self) -> Option<String> {
         let without_etcd = self.waits.oldest_call_age_excluding(&self.times.etcd);
         let waited = without_etcd.saturating_sub(self.times.remote_signer.oldest_call_age());
-        (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
+        (waited > self.clock.times().slot()).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
         })
     }
@@ -184,8 +184,7 @@ impl DutySigner {
     /// Returns `true` if a slashing protection write, including its signing, took more than 1/12 of a slot
     /// during the last `within`. That is slow enough to explain a late duty.
     pub(crate) fn had_slow_write(&self, within: Duration) -> bool {
-        self.waits.longest_call(within)
-            > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
+        self.waits.longest_call(within) > Some(self.clock.times().slow_call())
     }
 }
 

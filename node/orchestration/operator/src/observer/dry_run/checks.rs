@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use duty::runner::{DutySpec, SignTask};
 use duty::{AnyBeaconVote, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark};
@@ -20,7 +19,7 @@ use super::collector::{Decision, SigningRoots};
 use super::tally::{DutyResult, Failure, Outcome};
 use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
-use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
+use crate::committee::signing::signer::wait_for_verification;
 use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{BeaconTimes, MaxSignableSlots};
 use crate::safety::registration_mismatch::FieldDiff;
@@ -207,12 +206,9 @@ impl DryRunTask {
     /// Waits until neither the head nor the target block of an attestation is optimistic (unverified by the
     /// execution client). Gives up after the same timeout as the real signer.
     async fn wait_until_not_optimistic(&self, blocks: [Root; 2]) -> DutyResult {
-        let pause = Duration::from_millis(self.node.clock.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
-        for _ in 0..MAX_VERIFICATION_POLLS {
-            if !blocks.iter().any(|block| self.beacon.is_unverified(*block)) {
-                return Ok(());
-            }
-            tokio::time::sleep(pause).await;
+        let is_optimistic = || blocks.iter().any(|block| self.beacon.is_unverified(*block));
+        if wait_for_verification(self.node.clock.times(), is_optimistic).await {
+            return Ok(());
         }
         Err(Failure::safety_refusal(FailureReason::HeadUnverified))
     }

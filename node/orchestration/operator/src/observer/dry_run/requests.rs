@@ -27,9 +27,6 @@ use crate::schedule::wait_for_head;
 
 /// Maximum number of block production requests in a dry run. No more are sent after the first success.
 const BLOCK_ATTEMPTS: u64 = 3;
-/// A dry run waits for attestation data until half a slot after the slot's end. This gives the last request
-/// time to fail, so that its error can be reported.
-const GRACE_SLOT_DIVISOR: u64 = 2;
 
 /// The beacon vote that our own beacon nodes would attest to.
 pub(super) struct OwnBeaconVote {
@@ -58,7 +55,7 @@ impl DryRunTask {
     /// node, sends the request on the slot's head event, or when attestations are due.
     async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
-        let (start, length) = (clock.slot_start_ms(slot), clock.slot_millis());
+        let start = clock.slot_start_ms(slot);
         let due =
             start.saturating_add(deadlines::due_offset_millis(clock.rules(), RunnerRole::Committee, slot));
         let head_source = tokio::select! {
@@ -68,7 +65,7 @@ impl DryRunTask {
         };
         let (said, began) = (parking_lot::Mutex::new(None), Instant::now());
         let note = |failure: &str| *said.lock() = Some(failure.to_owned());
-        let deadline = start.saturating_add(length).saturating_add(length / GRACE_SLOT_DIVISOR);
+        let deadline = clock.at(slot.next(), clock.times().dry_run_grace());
         let left = deadline.saturating_sub(unix_millis());
         let limit = Duration::from_millis(left);
         let vote = timeout(limit, self.attestation_data.fetch_beacon_vote(slot, head_source, &note)).await;
@@ -134,8 +131,7 @@ impl DryRunTask {
         if state.plans.values().all(|plan| plan.payload_attestations.is_empty()) {
             return;
         }
-        let due = clock.rules().network.payload_votes_due_millis();
-        clock.sleep_until(clock.slot_start_ms(slot).saturating_add(due)).await;
+        clock.sleep_until(clock.at(slot, clock.times().payload_votes_due())).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
         let result = match self.timed_request(BeaconQuery::Payload, ask).await {
             Ok(Some(_)) if clock.slot() == slot => self.check_fork_and_clock(slot),

@@ -3,19 +3,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use duty::{SignRequest, SigningObject, SigningResult, SigningTask, WithholdReason};
+use tokio::time::{Instant, sleep};
+use types::rules::Timetable;
 use types::{BeaconRole, Root, Slot, ValidatorIndex};
 use vault::{AttestationRequest, Vault};
 
 use super::{AttestationJob, DutySigner, Shares, VaultResult, log_refusals, to_withhold_reason};
 use crate::safety::slashable::Slashable;
 
-/// How often per slot a committee duty checks whether the execution client has verified its head.
-pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
-/// A committee duty waits at most a third of a slot for an execution client to verify its head block.
-pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
+/// Waits for an execution client to verify a block. Returns `false` if it has not done so in time.
+pub(crate) async fn wait_for_verification(times: Timetable, is_optimistic: impl Fn() -> bool) -> bool {
+    let began = Instant::now();
+    while is_optimistic() {
+        if began.elapsed() >= times.verification_wait() {
+            return false;
+        }
+        sleep(times.verification_poll()).await;
+    }
+    true
+}
 
 impl DutySigner {
     /// Returns `true` if the head or target block to be signed is optimistic: no beacon node of ours has
@@ -35,14 +43,7 @@ impl DutySigner {
     /// optimistic (its execution payload is not verified yet). Waiting helps because one beacon node may
     /// import a block optimistically just before another has verified it.
     pub(crate) async fn wait_until_not_optimistic(&self, request: &SignRequest) {
-        let pause =
-            Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
-        for _ in 0..MAX_VERIFICATION_POLLS {
-            if !self.has_optimistic_block(request) {
-                return;
-            }
-            tokio::time::sleep(pause).await;
-        }
+        wait_for_verification(self.clock.times(), || self.has_optimistic_block(request)).await;
     }
 
     /// Makes the partial signatures of decided committee duties, and returns them in the order of `jobs`. All
