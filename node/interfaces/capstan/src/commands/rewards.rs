@@ -271,7 +271,8 @@ fn headline(all: &Rewards) -> String {
     }
     let missed = total.gwei.as_ref().map(Amounts::missed_payloads).unwrap_or_default();
     if let Some(gwei) = missed.gwei {
-        text += &format!("\nin addition, the payloads that missed the chain would have paid {} ETH", ether(gwei));
+        text +=
+            &format!("\nin addition, the payloads that missed the chain would have paid {} ETH", ether(gwei));
     }
     if missed.unknown > 0 {
         text += &format!("\nmissed blocks with unknown payload value: {}", missed.unknown);
