@@ -104,6 +104,11 @@ pub fn fates() -> Result<()> {
         ("a switch with Gloas, Go", switched(gloas(Go, 100)), (Owed::Made, Fate::Unpaid)),
         ("a thief", fulu(Capstan, 100).with_traitor(1, Conduct::PaysStranger), (Owed::Made, Fate::Unpaid)),
         ("a thief with Gloas", gloas(Capstan, 100).with_traitor(1, Conduct::PaysStranger), paid),
+        (
+            "a thief with Gloas, and no time for a second round",
+            gloas(Capstan, 1_800).with_traitor(1, Conduct::PaysStranger),
+            lost(Fate::Late),
+        ),
         ("a payload withheld", withheld(fulu(Capstan, 100)), lost(Fate::NoPayload)),
         ("an envelope withheld", withheld(gloas(Capstan, 100)), lost(Fate::NoPayload)),
         (

@@ -424,8 +424,6 @@ impl Rounds<'_> {
         let may_pass = is_settled_by(first.built.end)
             && first.first_built + GO_ROUND_MS + 5 * reckoned
                 <= due_ms(self.day.scenario, self.day.duty.slot);
-        // The others must learn that f + 1 of them refuse.
-        let may_refuse = first.is_prompt && is_settled_by(first.built.end + hop + 2 * reckoned);
         match first.offer {
             Offer::Sound if self.first_round_works() => Owed::Paid,
             Offer::Sound => either,
@@ -433,10 +431,11 @@ impl Rounds<'_> {
             // Where every beacon node has another head, none knows the parent.
             Offer::OldParent if self.day.scenario.has(Choice::DifferentHeads) => Owed::Nothing,
             Offer::OldParent if can_stop(|one| !one.is_stalled) => second,
+            // The protocol's value check refuses a builder's bid for another address, however late it is.
+            Offer::Unpaid if is_gloas && !first.is_local => second,
             Offer::Unpaid => {
-                // A leader sees whom its own block pays. The others see it only in a builder's bid: that of a self-built payload binds nobody.
-                let is_stopped = (first.is_live && !first.is_go() && may_pass)
-                    || (is_gloas && !first.is_local && may_refuse && can_stop(|_| true));
+                // Only its leader sees whom any other block pays: the bid of a self-built payload binds nobody.
+                let is_stopped = first.is_live && !first.is_go() && may_pass;
                 let is_kept = self.first_round_works() && (self.second.is_dead || self.has_no_surprise());
                 let otherwise = if is_stopped { second } else { either.max(Owed::Made) };
                 otherwise.min(if is_kept { Owed::Made } else { Owed::Nothing })
