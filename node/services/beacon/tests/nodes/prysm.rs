@@ -1,120 +1,28 @@
 //! Exchanges with a real Prysm, replayed (`../answers/prysm`): the same question is asked, and its answer
 //! understood.
 
+use crate::recorded::{Exchange, Recording};
 use crate::support::*;
 use beacon::{Attestations, BeaconError, BeaconNodes, EventKind, SyncSubscription};
-use serde::de::DeserializeOwned;
-use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::sync::LazyLock;
-use std::time::UNIX_EPOCH;
 use types::beacon::{
     AnyProposedBlock, SignedAggregate, SignedValidatorRegistration, SignedVoluntaryExit, SingleAttestation,
 };
 use types::preset::ByPreset;
 use types::{BeaconFork, CommitteeIndex, Epoch, PresetName, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
-static INDEX: LazyLock<BTreeMap<String, Value>> =
-    LazyLock::new(|| serde_json::from_slice(&file("index.json")).unwrap());
-
-fn file(name: &str) -> Vec<u8> {
-    std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/answers/prysm").join(name)).unwrap()
-}
-
-/// One exchange, by its name in the index.
-#[derive(Clone, Copy)]
-struct Exchange(&'static Value);
-
-impl Exchange {
-    fn of(name: &str) -> Self {
-        Self(&INDEX[name])
-    }
-
-    fn path_and_query(self) -> (&'static str, &'static str) {
-        let path = self.0["path"].as_str().unwrap();
-        path.split_once('?').unwrap_or((path, ""))
-    }
-
-    fn parameter<T: DeserializeOwned>(self, name: &str) -> T {
-        let mut pairs = self.path_and_query().1.split('&').filter_map(|pair| pair.split_once('='));
-        serde_json::from_value(pairs.find(|(key, _)| *key == name).unwrap().1.into()).unwrap()
-    }
-
-    fn number(self, name: &str) -> u64 {
-        self.parameter::<String>(name).parse().unwrap()
-    }
-
-    fn request<T: DeserializeOwned>(self) -> T {
-        serde_json::from_slice(&file(self.0["request"].as_str().unwrap())).unwrap()
-    }
-
-    fn text(self) -> String {
-        self.0["answer"].as_str().map(|name| String::from_utf8(file(name)).unwrap()).unwrap_or_default()
-    }
-
-    fn answer(self) -> Answer {
-        let Some(name) = self.0["answer"].as_str().filter(|name| name.contains(".ssz")) else {
-            return Answer::Json(serde_json::from_value(self.0["status"].clone()).unwrap(), self.text());
-        };
-        let headers = self.0["headers"].as_object().into_iter().flatten();
-        let headers: Vec<_> = headers.map(|(name, value)| (name.as_str(), value.as_str().unwrap())).collect();
-        Answer::SszWith(file(name), headers.leak())
-    }
-
-    fn serve(self, node: &FakeNode) {
-        node.on(self.path_and_query().0, self.answer());
-    }
-
-    /// The node was asked what Prysm was asked.
-    fn assert_asked(self, node: &FakeNode) {
-        let (path, query) = self.path_and_query();
-        let seen = node.seen(path).swap_remove(0);
-        assert_eq!((seen.method.as_str(), seen.query.as_str()), (self.0["method"].as_str().unwrap(), query));
-        match self.0["request"].as_str() {
-            Some(name) if name.contains(".ssz") => assert_eq!(seen.body, file(name), "{path}"),
-            Some(_) => {
-                assert_eq!(serde_json::from_slice::<Value>(&seen.body).unwrap(), self.request::<Value>());
-            }
-            None => {}
-        }
-    }
-}
-
-/// Prysm with its head in slot 64. Its genesis is moved so that this slot is now.
-async fn start() -> FakeNode {
-    let node = FakeNode::start().await;
-    for name in ["spec", "version", "syncing", "finality"] {
-        Exchange::of(name).serve(&node);
-    }
-    let genesis_time = UNIX_EPOCH.elapsed().unwrap().as_secs() - 64 * 12;
-    node.on(
-        PATH_GENESIS,
-        changed(&Exchange::of("genesis").text(), "genesis_time", &genesis_time.to_string()),
-    );
-    node
-}
-
-/// What a call makes of the answer of this exchange.
-async fn replay<T>(name: &str, call: impl AsyncFnOnce(&BeaconNodes, Exchange) -> T) -> T {
-    let (node, exchange) = (start().await, Exchange::of(name));
-    exchange.serve(&node);
-    let nodes = BeaconNodes::connect(&settings(&[&node]), ANYTHING).await.unwrap().0;
-    let outcome = call(&nodes, exchange).await;
-    exchange.assert_asked(&node);
-    outcome
-}
+const PRYSM: Recording = Recording { client: "prysm", head_slot: 64 };
 
 #[tokio::test]
 async fn its_chain_and_its_condition_are_read() {
-    let node = start().await;
+    let node = PRYSM.start().await;
     let nodes = probed(&[&node], 1).await;
     let spec = nodes.chain().await.unwrap();
     assert_eq!((spec.preset, spec.seconds_per_slot), (PresetName::Mainnet, 12));
     assert!(nodes.status().is_ready() && nodes.fork_notices().is_empty());
     assert_eq!(nodes.finality().await.unwrap().finalized.epoch, Epoch(2));
     for (name, is_syncing) in [("syncing-optimistic", false), ("syncing-behind", true)] {
-        Exchange::of(name).serve(&node);
+        PRYSM.exchange(name).serve(&node);
         next_report(&node).await;
         let status = nodes.status();
         assert_eq!((status.nodes[0].syncing, status.nodes[0].optimistic), (Some(is_syncing), Some(true)));
@@ -124,13 +32,13 @@ async fn its_chain_and_its_condition_are_read() {
 
 #[tokio::test]
 async fn its_events_come_once_each() {
-    let node = start().await;
+    let node = PRYSM.start().await;
     let nodes = BeaconNodes::connect(&settings(&[&node]), ANYTHING).await.unwrap().0;
     let mut events = nodes.subscribe();
     node.wait_for(PATH_EVENTS, 1).await;
-    Exchange::of("events").assert_asked(&node);
+    PRYSM.exchange("events").assert_asked(&node);
     for name in ["events", "events-chain-reorg", "events-finalized-checkpoint"] {
-        node.send_event(&Exchange::of(name).text());
+        node.send_event(&PRYSM.exchange(name).text());
     }
     let mut told = Vec::new();
     while told.len() < 7 {
@@ -150,23 +58,25 @@ async fn its_validators_and_their_duties_are_read() {
         nodes.validators(&keys).await.unwrap().iter().map(|one| one.status.name()).collect::<Vec<_>>()
     };
     let expected = ["exited_unslashed", "active_exiting", "active_ongoing"];
-    assert_eq!(replay("validators-exited-and-exiting", statuses).await, expected);
-    assert!(replay("validators-unknown-key", statuses).await.is_empty());
+    assert_eq!(PRYSM.replay("validators-exited-and-exiting", statuses).await, expected);
+    assert!(PRYSM.replay("validators-unknown-key", statuses).await.is_empty());
 
     let indices = |it: Exchange| -> Vec<_> {
         it.request::<Vec<String>>().iter().map(|index| ValidatorIndex(index.parse().unwrap())).collect()
     };
-    let votes =
-        replay("attester-duties", async |nodes, it| nodes.attester_duties(Epoch(2), &indices(it)).await);
+    let votes = PRYSM
+        .replay("attester-duties", async |nodes, it| nodes.attester_duties(Epoch(2), &indices(it)).await);
     assert_eq!(votes.await.unwrap().duties[0].slot, Slot(71));
-    let seats = replay("sync-duties", async |nodes, it| nodes.sync_duties(Epoch(0), &indices(it)).await);
+    let seats =
+        PRYSM.replay("sync-duties", async |nodes, it| nodes.sync_duties(Epoch(0), &indices(it)).await);
     assert_eq!(seats.await.unwrap().duties[0].seats, [110, 182, 267, 398, 445]);
-    let blocks = replay("proposer-duties", async |nodes, _| nodes.proposer_duties(Epoch(1)).await);
+    let blocks = PRYSM.replay("proposer-duties", async |nodes, _| nodes.proposer_duties(Epoch(1)).await);
     assert_eq!(blocks.await.unwrap().duties.len(), 32);
-    let too_far = replay("proposer-duties-too-far", async |nodes, _| nodes.proposer_duties(Epoch(7)).await);
+    let too_far =
+        PRYSM.replay("proposer-duties-too-far", async |nodes, _| nodes.proposer_duties(Epoch(7)).await);
     assert!(too_far.await.unwrap_err().to_string().contains("greater than next epoch"));
 
-    let seen = replay("liveness", async |nodes, it| nodes.liveness(Epoch(4), &indices(it)).await).await;
+    let seen = PRYSM.replay("liveness", async |nodes, it| nodes.liveness(Epoch(4), &indices(it)).await).await;
     let live: Vec<_> =
         seen.unwrap().iter().filter(|(_, is_live)| *is_live).map(|(index, _)| index.0).collect();
     assert_eq!(live, [10, 14, 19, 21, 27, 31]);
@@ -177,10 +87,10 @@ async fn its_attestation_data_are_read_and_only_the_refusal_of_a_past_slot_is_fi
     let data = async |nodes: &BeaconNodes, it: Exchange| {
         nodes.attestation_data(Slot(it.number("slot")), CommitteeIndex(0), None).await
     };
-    assert_eq!(replay("attestation-data", data).await.unwrap().data.target.epoch, Epoch(2));
-    assert!(replay("attestation-data-past-slot", data).await.unwrap_err().is_final());
+    assert_eq!(PRYSM.replay("attestation-data", data).await.unwrap().data.target.epoch, Epoch(2));
+    assert!(PRYSM.replay("attestation-data-past-slot", data).await.unwrap_err().is_final());
     for name in ["attestation-data-optimistic", "attestation-data-syncing"] {
-        let error = replay(name, data).await.unwrap_err();
+        let error = PRYSM.replay(name, data).await.unwrap_err();
         assert!(error.is_syncing() && !error.is_final(), "{error}");
     }
 }
@@ -191,15 +101,15 @@ async fn its_aggregates_are_read_and_so_is_that_it_has_none() {
         let (slot, root) = (Slot(it.number("slot")), it.parameter("attestation_data_root"));
         nodes.aggregate(slot, BeaconFork::Fulu, root, CommitteeIndex(0)).await
     };
-    replay("aggregate", aggregate).await.unwrap();
-    assert!(replay("aggregate-none", aggregate).await.unwrap_err().is_not_found());
+    PRYSM.replay("aggregate", aggregate).await.unwrap();
+    assert!(PRYSM.replay("aggregate-none", aggregate).await.unwrap_err().is_not_found());
     let contribution = async |nodes: &BeaconNodes, it: Exchange| {
         let subcommittee = it.number("subcommittee_index");
         nodes.contribution(Slot(it.number("slot")), subcommittee, it.parameter("beacon_block_root")).await
     };
-    replay("contribution", contribution).await.unwrap();
+    PRYSM.replay("contribution", contribution).await.unwrap();
     for name in ["contribution-none", "contribution-of-nobody"] {
-        assert!(replay(name, contribution).await.unwrap_err().is_not_found(), "{name}");
+        assert!(PRYSM.replay(name, contribution).await.unwrap_err().is_not_found(), "{name}");
     }
 }
 
@@ -216,35 +126,42 @@ async fn its_block_goes_back_to_it_as_it_took_it() {
             .await
     };
     assert!(
-        replay("produce-block-optimistic", produce).await.unwrap_err().to_string().contains("optimistic")
+        PRYSM
+            .replay("produce-block-optimistic", produce)
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("optimistic")
     );
     let beacon::ProducedBlock { proposal: full, offers, .. } =
-        replay("produce-block", produce).await.unwrap();
+        PRYSM.replay("produce-block", produce).await.unwrap();
     assert_eq!((offers[0].payload_wei, offers[0].consensus_wei), (Some(0), Some(184_783_000_000_000)));
     // A signed blinded block: the offset of its message, the signature, the message.
-    let signed = file("publish-blinded-block-no-relay.request.ssz");
+    let signed = PRYSM.file("publish-blinded-block-no-relay.request.ssz");
     let signature = types::SignatureBytes(signed[4..100].try_into().unwrap());
     let blinded = AnyProposedBlock::of_ssz(PresetName::Mainnet, BeaconFork::Fulu, true, &signed[100..]);
     let (full, blinded) = (full.sign(signature), blinded.unwrap().sign(signature));
-    replay("publish-block", async |nodes, _| publish(nodes, &full).await).await.unwrap();
-    replay("publish-blinded-block-no-relay", async |nodes, _| {
-        publish(nodes, &blinded).await.unwrap_err();
-        assert!(nodes.status().is_ready());
-    })
-    .await;
-    let kept = replay("blinded-block", async |nodes, _| nodes.block_votes(full.block_root()).await).await;
+    PRYSM.replay("publish-block", async |nodes, _| publish(nodes, &full).await).await.unwrap();
+    PRYSM
+        .replay("publish-blinded-block-no-relay", async |nodes, _| {
+            publish(nodes, &blinded).await.unwrap_err();
+            assert!(nodes.status().is_ready());
+        })
+        .await;
+    let kept =
+        PRYSM.replay("blinded-block", async |nodes, _| nodes.block_votes(full.block_root()).await).await;
     assert_eq!(kept.unwrap().slot, Slot(64));
 }
 
 #[tokio::test]
 async fn the_contents_of_its_blocks_are_read() {
     let block = async |nodes: &BeaconNodes, _: Exchange| nodes.block_votes(Slot(75)).await.unwrap();
-    let votes = replay("blinded-block-with-exit", block).await;
+    let votes = PRYSM.replay("blinded-block-with-exit", block).await;
     assert_eq!((votes.proposer, &votes.exits[..]), (ValidatorIndex(32), &[ValidatorIndex(1)][..]));
-    assert_eq!(replay("blinded-block-json", block).await, votes);
-    let empty = replay("blinded-block-empty-slot", async |nodes, _| nodes.block_votes(Slot(120)).await);
+    assert_eq!(PRYSM.replay("blinded-block-json", block).await, votes);
+    let empty = PRYSM.replay("blinded-block-empty-slot", async |nodes, _| nodes.block_votes(Slot(120)).await);
     assert!(empty.await.unwrap_err().is_not_found());
-    let members = replay("committees", async |nodes, _| nodes.committees(Slot(173)).await);
+    let members = PRYSM.replay("committees", async |nodes, _| nodes.committees(Slot(173)).await);
     assert_eq!(members.await.unwrap(), [[ValidatorIndex(20), ValidatorIndex(37)]]);
 }
 
@@ -254,9 +171,9 @@ async fn its_answers_to_submissions_are_read() {
         let batch: Vec<SingleAttestation> = it.request();
         nodes.submit_attestations(BeaconFork::Fulu, Attestations::Single(&batch)).await
     };
-    let refused = replay("submit-attestations-one-refused", votes).await.unwrap().refused;
+    let refused = PRYSM.replay("submit-attestations-one-refused", votes).await.unwrap().refused;
     assert_eq!(refused.iter().map(|item| item.index).collect::<Vec<_>>(), [1]);
-    assert!(!replay("submit-attestations-syncing", votes).await.unwrap_err().is_refused());
+    assert!(!PRYSM.replay("submit-attestations-syncing", votes).await.unwrap_err().is_refused());
 
     let aggregates = async |nodes: &BeaconNodes, it: Exchange| {
         let signed = it.request::<Vec<_>>().into_iter().map(ByPreset::Mainnet);
@@ -264,9 +181,9 @@ async fn its_answers_to_submissions_are_read() {
         let outcome = nodes.submit_aggregates(BeaconFork::Fulu, &batch.collect::<Vec<_>>()).await;
         outcome.map_or_else(|error| error.is_refused(), |submission| !submission.refused.is_empty())
     };
-    assert!(!replay("submit-aggregates", aggregates).await);
-    assert!(replay("submit-aggregates-too-old", aggregates).await);
-    let contributions = replay("submit-contributions", async |nodes, it| {
+    assert!(!PRYSM.replay("submit-aggregates", aggregates).await);
+    assert!(PRYSM.replay("submit-aggregates-too-old", aggregates).await);
+    let contributions = PRYSM.replay("submit-contributions", async |nodes, it| {
         let batch: Vec<_> = it.request::<Vec<_>>().into_iter().map(ByPreset::Mainnet).collect();
         nodes.submit_contributions(&batch).await
     });
@@ -275,20 +192,21 @@ async fn its_answers_to_submissions_are_read() {
     let exit = async |nodes: &BeaconNodes, it: Exchange| {
         nodes.submit_exit(&it.request::<SignedVoluntaryExit>()).await
     };
-    replay("submit-exit", exit).await.unwrap();
-    assert!(replay("submit-exit-again", exit).await.unwrap_err().is_refused());
+    PRYSM.replay("submit-exit", exit).await.unwrap();
+    assert!(PRYSM.replay("submit-exit-again", exit).await.unwrap_err().is_refused());
 }
 
 #[tokio::test]
 async fn its_answers_to_registrations_and_subscriptions_are_read() {
-    let registrations: Vec<SignedValidatorRegistration> = Exchange::of("register-validators").request();
+    let registrations: Vec<SignedValidatorRegistration> = PRYSM.exchange("register-validators").request();
     let register = async |nodes: &BeaconNodes, _: Exchange| nodes.register_validators(&registrations).await;
-    assert!(replay("register-validators", register).await.unwrap().is_empty());
-    assert!(replay("register-validators-no-relay", register).await.unwrap_err().is_without_relay());
+    assert!(PRYSM.replay("register-validators", register).await.unwrap().is_empty());
+    assert!(PRYSM.replay("register-validators-no-relay", register).await.unwrap_err().is_without_relay());
 
     let left =
         SyncSubscription { validator_index: ValidatorIndex(0), seats: vec![110], until_epoch: Epoch(8) };
     let subscribe = async |nodes: &BeaconNodes, _: Exchange| nodes.subscribe_sync_committees(&[left]).await;
-    let error: BeaconError = replay("sync-subscriptions-exited-validator", subscribe).await.unwrap_err();
+    let error: BeaconError =
+        PRYSM.replay("sync-subscriptions-exited-validator", subscribe).await.unwrap_err();
     assert!(error.is_refused(), "{error}");
 }
