@@ -50,6 +50,8 @@ enum Offer {
     Sound,
     /// A valid block that pays somebody else.
     Unpaid,
+    /// From Gloas on, a builder's bid for another address. The protocol's value check refuses it, however late it is.
+    Forbidden,
     /// A block whose parent is far enough behind for the others to know.
     OldParent,
     /// It has no block.
@@ -312,6 +314,8 @@ impl Day<'_> {
             || (is_local && !(is_live && self.delivers_payload(operator)))
         {
             Offer::Harmful
+        } else if conduct == Some(Conduct::PaysStranger) && self.is_gloas() {
+            Offer::Forbidden
         } else if conduct == Some(Conduct::PaysStranger) || !pays {
             Offer::Unpaid
         } else {
@@ -407,9 +411,12 @@ impl Rounds<'_> {
         let second = match self.second.offer {
             Offer::Sound if self.second_round_works() => Owed::Paid,
             Offer::Unpaid if self.second_round_works() => Owed::Made,
-            Offer::Sound | Offer::Unpaid | Offer::OldParent | Offer::Nothing | Offer::Harmful => {
-                Owed::Nothing
-            }
+            Offer::Sound
+            | Offer::Unpaid
+            | Offer::Forbidden
+            | Offer::OldParent
+            | Offer::Nothing
+            | Offer::Harmful => Owed::Nothing,
         };
         // The second round may decide the first one's block, whose payload the Go node has thrown away by then.
         let either = if first.is_go() && first.is_local && !is_gloas { Owed::Nothing } else { second };
@@ -427,12 +434,10 @@ impl Rounds<'_> {
         match first.offer {
             Offer::Sound if self.first_round_works() => Owed::Paid,
             Offer::Sound => either,
-            Offer::Nothing => second,
+            Offer::Nothing | Offer::Forbidden => second,
             // Where every beacon node has another head, none knows the parent.
             Offer::OldParent if self.day.scenario.has(Choice::DifferentHeads) => Owed::Nothing,
             Offer::OldParent if can_stop(|one| !one.is_stalled) => second,
-            // The protocol's value check refuses a builder's bid for another address, however late it is.
-            Offer::Unpaid if is_gloas && !first.is_local => second,
             Offer::Unpaid => {
                 // Only its leader sees whom any other block pays: the bid of a self-built payload binds nobody.
                 let is_stopped = first.is_live && !first.is_go() && may_pass;
@@ -521,7 +526,7 @@ impl Rounds<'_> {
         let drawn = when(enough, self.live().map(times_out)) + hop;
         let asked = when(quorum, self.live().map(|one| times_out(one).min(one.acts(drawn)))) + hop;
 
-        let is_refusable = matches!(self.first.offer, Offer::Unpaid | Offer::OldParent);
+        let is_refusable = matches!(self.first.offer, Offer::Unpaid | Offer::Forbidden | Offer::OldParent);
         let may_ask = |one: &Member| {
             if !one.is_sound {
                 ALWAYS.start
