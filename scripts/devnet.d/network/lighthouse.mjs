@@ -83,7 +83,7 @@ export async function startNodes(net, { genesisTime, secondsPerSlot, firstPropos
     const args = [
       ...["beacon_node", "--execution-endpoint", engine.urls[at], "--execution-jwt", engine.jwtFile, "--http", "--http-address", HOST, "--http-port", String(port)],
       ...["--network-dir", layout.path(name), "--listen-address", HOST, "--port", String(p2pPort), "--disable-discovery", "--disable-quic", "--disable-upnp"],
-      ...["--libp2p-addresses", others.map(({ address }) => address).join(), "--trusted-peers", others.map(({ id }) => id).join()],
+      ...["--boot-nodes", others.map(({ address }) => address).join(), "--trusted-peers", others.map(({ id }) => id).join()],
       ...(at === nodes.length - 1 ? ["--supernode", "--subscribe-all-subnets"] : []),
     ];
     writeFileSync(layout.path(name, "arguments.json"), JSON.stringify(args, null, 2));

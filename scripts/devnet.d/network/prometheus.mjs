@@ -6,7 +6,7 @@ import { repository } from "../lib/layout.mjs";
 import { waitFor } from "../lib/wait.mjs";
 /** @import { Network } from "./network.mjs" */
 
-const PORT = 5;
+const PORT = 4;
 /** The ranges and offsets of shortened rules, except those of subqueries. */
 export const LOOKBACK_SECONDS = 30;
 

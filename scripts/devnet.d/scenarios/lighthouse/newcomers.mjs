@@ -5,6 +5,7 @@ import { examples } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
 import { LAST_EPOCH, NEWCOMERS } from "./plan.mjs";
+/** @import { DutyRow } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Prometheus } from "../../network/prometheus.mjs" */
 
@@ -15,6 +16,15 @@ export async function registerNewcomers(net) {
   const { account, silent, live } = NEWCOMERS;
   await assignValidators(net.layout, net.capstan, { account, address: net.state.accounts[account], operators: net.plan.operators, indices: [silent, live] });
   net.report.note(`validators ${silent} and ${live} are registered in slot ${net.slot}`);
+}
+
+/**
+ * The check rightly withholds the newcomers' duties in their wait, and the live one's afterwards.
+ * @param {DutyRow} duty
+ */
+export function maySign({ validator_index: validator, slot }) {
+  if (validator === NEWCOMERS.silent) return epochOf(slot) >= LAST_EPOCH;
+  return validator !== NEWCOMERS.live;
 }
 
 /**

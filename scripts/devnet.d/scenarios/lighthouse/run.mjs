@@ -8,13 +8,13 @@ import { noteLedgers } from "../../judge/ledger-claims.mjs";
 import { claimNoAlert, claimNoFailedDuty, claimReturn } from "../../judge/real-nodes.mjs";
 import { claimPairs, signaturesSeen } from "../../judge/signatures.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
+import { senderArgs } from "../../lib/capstan.mjs";
 import { request } from "../../lib/http.mjs";
 import { needsIsolation } from "../../lib/isolation.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { range } from "../../lib/plans.mjs";
 import { span } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
-import { askToExit } from "../../network/calls.mjs";
 import { needsGeth } from "../../network/geth/client.mjs";
 import { connect } from "../../network/helper/client.mjs";
 import { lighthouseProgram, startNode, startNodes, startValidatorClient } from "../../network/lighthouse.mjs";
@@ -23,15 +23,16 @@ import { Prometheus } from "../../network/prometheus.mjs";
 import { restartBeacon } from "../../network/real-nodes.mjs";
 import { awaitOperators, startChain } from "../../network/setup/chain.mjs";
 import { startProxies, startScript } from "../../network/setup/consensus.mjs";
+import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { claimDuties, payloadCommitteesIn } from "./duties.mjs";
-import { SECOND_SIGNER_ALERT, claimNewcomers, registerNewcomers } from "./newcomers.mjs";
+import { SECOND_SIGNER_ALERT, claimNewcomers, maySign, registerNewcomers } from "./newcomers.mjs";
 import { CLUSTER, FORK_EPOCH, JUDGED, LAST_EPOCH, LEAVER, LIGHTHOUSE, NEWCOMERS, OTHERS } from "./plan.mjs";
 /** @import { Chain } from "../../judge/income/exports.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
 /** After the slot of its first start an operator searches for a second copy, and its shares have a floor. */
 const FIRST_START_SLOTS = 3;
-/** Slots of the fork's epoch, and of the last judged one. */
+/** Slots within their epochs. */
 const AT = { owners: 4, beaconStop: 4, beaconStart: 7, beaconInStep: 20 };
 const GWEI_PER_ETHER = 1e9;
 
@@ -71,11 +72,15 @@ async function actIn(net, epoch) {
   if (epoch === FORK_EPOCH) {
     await net.reach(first + AT.owners, 0.6);
     await report.attempt("the registration", () => registerNewcomers(net));
-    await report.attempt("the request for an exit", () => askToExit(net, LEAVER));
   }
   if (epoch === JUDGED.last) {
     const slots = { stop: first + AT.beaconStop, start: first + AT.beaconStart, latest: first + AT.beaconInStep };
     await report.attempt("the restart of a beacon node", () => restartBeacon(net, slots, startNode));
+  }
+  // Not earlier: the owner pays for its gas from the account by which the judged blocks' pay is measured.
+  if (epoch === LAST_EPOCH) {
+    await net.reach(first + AT.owners, 0.6);
+    await report.attempt("the request for an exit", () => net.capstan.json("validator", "exit", "--public-key", publicKeyHex(LEAVER), ...senderArgs(net.layout.sender(CLUSTER.account))));
   }
 }
 
@@ -124,7 +129,7 @@ export async function runLighthouse(net) {
   report.check(`epoch ${JUDGED.last} is final, which takes Capstan's attestations`, finalized >= JUDGED.last, `epoch ${finalized} in slot ${net.slot}`);
   const { status } = await net.beacon.validator(LEAVER);
   report.check("the exit that the owner asked for is in the chain", status === "active_exiting", status);
-  await claimNoFailedDuty(net, all, ({ validator_index: validator }) => validator !== NEWCOMERS.live);
+  await claimNoFailedDuty(net, all, maySign);
   await claimReturn(net, firstSlotOf(JUDGED.last) + AT.beaconInStep);
   await claimNewcomers(net, prometheus);
   claimPairs(net, signaturesSeen(net.evidence));
