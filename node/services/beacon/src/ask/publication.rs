@@ -64,6 +64,8 @@ pub trait Publisher: Send + Sync + 'static {
 pub struct PublicationTimes {
     /// A node that has not shown the block gets the payload all the same.
     pub last_call: Duration,
+    /// Attestations are due. The pauses of the block shrink towards this time first.
+    pub block_due: Duration,
     /// The payload is due, or before Gloas the block. Pauses shrink towards this time.
     pub due: Duration,
     /// Nothing is sent again.
@@ -81,12 +83,17 @@ pub struct PublicationTimes {
 struct Pace {
     start: Instant,
     times: PublicationTimes,
+    /// Whether `block_due` is a deadline too.
+    is_for_attesters: bool,
 }
 
 impl Pace {
-    /// Shortens a wait to half of the time until the deadline, so that the last attempt is in time.
+    /// Shortens a wait to half of the time until the next deadline, so that the last attempt is in time.
     fn in_time(&self, wait: Duration) -> Duration {
-        let left = self.times.due.saturating_sub(self.start.elapsed());
+        let PublicationTimes { block_due, due, .. } = self.times;
+        let elapsed = self.start.elapsed();
+        let deadline = if self.is_for_attesters && elapsed < block_due { block_due } else { due };
+        let left = deadline.saturating_sub(elapsed);
         if left.is_zero() { wait } else { wait.min((left / 2).max(self.times.retry)) }
     }
 
@@ -195,7 +202,7 @@ pub fn publish<N: Publisher>(
     nodes: Vec<N>,
     times: PublicationTimes,
 ) -> (BlockOutcome, PayloadOutlet<N::Payload>) {
-    let pace = Pace { start: Instant::now(), times };
+    let pace = Pace { start: Instant::now(), times, is_for_attesters: false };
     let payload = watch::Sender::new(None);
     let channel = |call| {
         let (report, reports) = mpsc::channel(nodes.len().max(1));
@@ -255,17 +262,18 @@ fn report(to: mpsc::Sender<Report>, node: NodeName, call: Call, outcome: Result<
 /// so gossip may be first, and clients answer for a known block with anything from 200 to 500.
 async fn deliver_block(node: &impl Publisher, pace: Pace, may_have_block: &Notify) -> Result<(), NotTaken> {
     let verdict = watch::Sender::new(None);
+    let hurried = Pace { is_for_attesters: true, ..pace };
     let pause = |failure: &NotTaken, failures| {
         verdict.send_replace(Some(failure.verdict));
         Some(match failure.verdict {
-            Verdict::Unanswered => pace.pause(failures),
+            Verdict::Unanswered => hurried.pause(failures),
             // The node has the bytes, and is probably importing the block or about to hear of it.
             Verdict::Refused | Verdict::PassedOn | Verdict::Known => {
-                pace.in_time(doubled(pace.times.max_pause, failures))
+                hurried.in_time(doubled(pace.times.max_pause, failures))
             }
         })
     };
-    let mut sending = std::pin::pin!(repeat(pace, || node.send_block(), pause));
+    let mut sending = std::pin::pin!(repeat(hurried, || node.send_block(), pause));
     let mut looking = std::pin::pin!(look_for_block(node, pace, verdict.subscribe(), may_have_block));
     tokio::select! {
         biased;
@@ -282,10 +290,12 @@ async fn look_for_block(
     may_have_block: &Notify,
 ) -> bool {
     let _is_overdue = timeout(pace.in_time(pace.times.max_pause), verdict.changed()).await.is_err();
+    let was_untold = AtomicBool::new(false);
     let look = || async {
         let has_block = timeout(pace.stall(), node.has_block()).await.ok().flatten();
-        if has_block.is_none() && *verdict.borrow() > Some(Verdict::Unanswered) {
-            // Its answer for the block is all that this node will tell.
+        let is_untold = has_block.is_none() && *verdict.borrow() > Some(Verdict::Unanswered);
+        if was_untold.swap(is_untold, Ordering::Relaxed) && is_untold {
+            // Its answer for the block is all that this node will tell. Once may be a broken connection.
             may_have_block.notify_one();
         }
         has_block == Some(true)
@@ -354,7 +364,9 @@ async fn repeat<F: Future<Output = Result<(), NotTaken>>>(
             }
             () = sleep_until(next), if next < end && open.len() < MAX_OPEN_REQUESTS => {
                 open.push(send());
-                next = Instant::now() + pace.stall();
+                // If two hang, the last one is kept for the time until the payload is due.
+                let is_for_attesters = pace.is_for_attesters && open.len() == 1;
+                next = Instant::now() + Pace { is_for_attesters, ..pace }.stall();
             }
             else => return Err(telling),
         }

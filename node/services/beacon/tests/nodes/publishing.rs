@@ -13,6 +13,7 @@ use types::{Encode, SignatureBytes};
 /// Repeats at once, and neither gives up nor sends a payload blindly while a test lasts.
 const REPEATING: PublicationTimes = PublicationTimes {
     last_call: Duration::from_secs(600),
+    block_due: Duration::from_secs(600),
     due: Duration::from_secs(600),
     end: Duration::from_secs(600),
     retry: Duration::from_millis(5),

@@ -99,6 +99,7 @@ pub fn refusal(status: u16, message: &str) -> Answer {
 /// A publication that ends before its first pause does, so that each request is made once.
 pub const ONCE: PublicationTimes = PublicationTimes {
     last_call: Duration::from_secs(60),
+    block_due: Duration::ZERO,
     due: Duration::ZERO,
     end: Duration::ZERO,
     retry: Duration::from_secs(60),

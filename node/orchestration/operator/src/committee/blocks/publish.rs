@@ -101,6 +101,7 @@ fn publication_times(clock: &SlotClock, slot: Slot) -> PublicationTimes {
     let until = |time: Duration| time.saturating_sub(clock.time_into(slot));
     PublicationTimes {
         last_call: until(times.payload_last_call_at()),
+        block_due: until(times.votes_due(fork)),
         due: until(if fork.is_gloas() { times.payload_due() } else { times.votes_due(fork) }),
         end: until(times.slot()),
         retry: times.publish_retry(),

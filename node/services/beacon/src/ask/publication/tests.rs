@@ -7,6 +7,7 @@ use types::Minimal;
 use types::beacon::gloas::proposal::BlockContentsGloas;
 use types::{Decode, SignatureBytes};
 
+const BLOCK_DUE: u64 = 2_000;
 const DUE: u64 = 5_000;
 const END: u64 = 11_000;
 const BUDGET: u64 = 5_000;
@@ -18,6 +19,7 @@ const fn ms(millis: u64) -> Duration {
 
 const TIMES: PublicationTimes = PublicationTimes {
     last_call: ms(DUE - 500),
+    block_due: ms(BLOCK_DUE),
     due: ms(DUE),
     end: ms(END),
     retry: ms(100),
@@ -58,6 +60,10 @@ struct Habits {
     envelope_at: u64,
     /// What it says of the block, if not the truth.
     header: Option<Option<bool>>,
+    /// So many of the first look-ups of the block fail.
+    lost_look_ups: usize,
+    /// It refuses the block until then, as it lacks the parent.
+    parent_at: u64,
 }
 
 const HEALTHY: Habits = Habits {
@@ -70,6 +76,8 @@ const HEALTHY: Habits = Habits {
     never_recovers: false,
     envelope_at: NEVER,
     header: None,
+    lost_look_ups: 0,
+    parent_at: 0,
 };
 const TEKU: Habits = Habits { early: Refused, never_recovers: true, ..HEALTHY };
 const HUNG: Habits = Habits { block: &[Nothing], payload: &[Nothing], header: Some(None), ..HEALTHY };
@@ -143,7 +151,9 @@ impl Publisher for Fake {
     async fn send_block(&self) -> Result<(), NotTaken> {
         let says = {
             let mut story = self.story.lock();
-            let says = self.in_turn(self.habits.block, story.blocks.len());
+            let answers =
+                if self.now() < self.habits.parent_at { &[Not(Refused)] } else { self.habits.block };
+            let says = self.in_turn(answers, story.blocks.len());
             story.blocks.push(self.now());
             if matches!(says, Taken | TakenAfterImport) {
                 story.block_read_at.get_or_insert(self.now());
@@ -176,6 +186,9 @@ impl Publisher for Fake {
 
     async fn has_block(&self) -> Option<bool> {
         self.story.lock().look_ups += 1;
+        if self.story.lock().look_ups <= self.habits.lost_look_ups {
+            return None;
+        }
         let truth = (self.now() >= self.habits.up_at).then(|| self.now() >= self.imported_at());
         self.habits.header.unwrap_or(truth)
     }
@@ -286,6 +299,29 @@ async fn a_block_is_repeated_at_the_node_that_did_not_take_it_and_at_no_other() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_refused_block_is_sent_again_before_attestations_are_due() {
+    for parent_at in (100..=BLOCK_DUE - 100).step_by(100) {
+        let story = &with_payload(&[Habits { parent_at, ..HEALTHY }]).await.nodes[0];
+        assert!(story.block_read_at.is_some_and(|at| at < BLOCK_DUE), "{parent_at}: {story:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_block_request_that_hangs_gets_another_before_each_deadline() {
+    let once = with_payload(&[Habits { block: &[Nothing, TakenAfterImport], ..HEALTHY }]).await;
+    assert!(matches!(once.block, Ok(..BLOCK_DUE)), "{:?}", once.nodes);
+
+    let twice = with_payload(&[Habits { block: &[Nothing, Nothing, TakenAfterImport], ..HEALTHY }]).await;
+    twice.assert_whole_by(0, DUE);
+    assert!(twice.nodes[0].blocks[2] > BLOCK_DUE, "none was left for the payload: {:?}", twice.nodes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_lost_look_up_does_not_make_the_payload_early() {
+    with_payload(&[Habits { parent_at: 300, lost_look_ups: 1, ..TEKU }]).await.assert_whole_by(0, 1_000);
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_node_waits_for_one_that_hangs_or_is_down() {
     let importing = Habits { block: &[Taken], early: Refused, ..HEALTHY };
     for first in [HUNG, Habits { up_at: NEVER, ..HEALTHY }] {
@@ -330,7 +366,7 @@ async fn the_last_attempt_before_the_deadline_is_close_to_it() {
 async fn a_payload_is_still_published_after_it_was_due() {
     with_payload(&[Habits { up_at: 7_000, ..HEALTHY }]).await.assert_whole_by(0, END);
     for end in [ms(4_000), Duration::ZERO] {
-        let late = PublicationTimes { last_call: Duration::ZERO, due: Duration::ZERO, end, ..TIMES };
+        let late = PublicationTimes { last_call: ms(0), block_due: ms(0), due: ms(0), end, ..TIMES };
         run(&[Habits { import: 1_000, ..TEKU }], late, Some(0)).await.assert_whole_by(0, 1_000);
     }
 }
@@ -367,8 +403,9 @@ async fn a_duplicate_ends_the_attempts_and_counts_once_the_node_serves_it() {
 #[tokio::test(start_paused = true)]
 async fn a_refused_block_is_out_if_the_node_has_it_by_the_end_of_the_slot() {
     let refusing = Habits { block: &[Not(Refused)], ..HEALTHY };
-    assert!(run(&[Habits { gossip_at: END - 200, ..refusing }], TIMES, None).await.block.is_ok());
-    let never = run(&[refusing], TIMES, None).await;
+    let before_gloas = PublicationTimes { block_due: TIMES.due, ..TIMES };
+    assert!(run(&[Habits { gossip_at: END - 200, ..refusing }], before_gloas, None).await.block.is_ok());
+    let never = run(&[refusing], before_gloas, None).await;
     assert!(never.block.unwrap_err().is_refused());
     assert!(never.nodes[0].blocks.len() <= 10 && never.nodes[0].payloads.is_empty(), "{:?}", never.nodes);
 }

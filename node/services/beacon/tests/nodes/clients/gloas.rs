@@ -16,6 +16,7 @@ const SIGNATURE: SignatureBytes = SignatureBytes([9; 96]);
 /// Quick repetitions, and a slot that no test sees end.
 const TIMES: PublicationTimes = PublicationTimes {
     last_call: Duration::from_secs(50),
+    block_due: Duration::from_secs(30),
     due: Duration::from_secs(55),
     end: Duration::from_secs(60),
     retry: Duration::from_millis(10),
