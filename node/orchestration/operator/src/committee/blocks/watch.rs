@@ -32,6 +32,8 @@ const MAX_PROPOSALS: usize = 4;
 /// A block that a QBFT leader has proposed, and our objection to its parent or fee recipient, if any.
 struct ProposedBlock {
     leader: OperatorId,
+    /// Whether the leader only repeated a block that was prepared in an earlier round.
+    is_repeated: bool,
     value: Value,
     claims: BlockSummary,
     objection: Option<BlockObjection>,
@@ -203,14 +205,15 @@ impl ProposalMonitor {
         }
         let (ledger, proposed) = (&self.context.ledger, std::mem::take(&mut self.proposed));
         if let Some(decided) = decided {
-            let proposed_by = proposed.iter().find(|one| one.value == *decided).map(|one| one.leader);
+            let original = proposed.iter().find(|one| one.value == *decided && !one.is_repeated);
+            let proposed_by = original.map(|one| one.leader);
             let owed_to = self.context.enforceable_fee_recipients(&self.validator, self.scope.slot);
             ledger.update_records(self.scope, |record| {
                 let block = record.block.get_or_insert_default();
                 (block.proposed_by, block.owed_to) = (proposed_by, owed_to.clone());
             });
         }
-        for ProposedBlock { leader, value, claims, objection } in proposed {
+        for ProposedBlock { leader, value, claims, objection, .. } in proposed {
             let was_signed = decided == Some(&value);
             // The parent check relies on head events, which can mislead. So blame the leader only if our
             // beacon node also built its own block on a different parent.
@@ -242,7 +245,8 @@ impl ProposalMonitor {
             self.quorum_millis = Some(self.millis_into_slot());
         }
         let data = Some(&message.ssv_message).filter(|message| message.msg_type == MsgType::Consensus)?;
-        let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&data.data).ok()?;
+        let QbftMessage { msg_type, round, prepare_justification, .. } =
+            QbftMessage::from_ssz_bytes(&data.data).ok()?;
         let is_first = round == Round::FIRST;
         match msg_type {
             QbftMessageType::Proposal if message.operator_ids.as_slice() == [self.leader(round)] => {
@@ -250,7 +254,9 @@ impl ProposalMonitor {
                 if is_new {
                     self.heard.proposed = Some(self.millis_into_slot());
                 }
-                let objection = self.check_proposed_block(self.leader(round), &message.full_data);
+                let is_repeated = !is_first && !prepare_justification.is_empty();
+                let objection =
+                    self.check_proposed_block(self.leader(round), &message.full_data, is_repeated);
                 return objection.filter(|_| is_new && self.leader(round) != self.context.identity.id);
             }
             QbftMessageType::Prepare if is_first => self.heard.prepared.extend(signers),
@@ -258,7 +264,7 @@ impl ProposalMonitor {
                 self.heard.committed.extend(signers);
                 // A decided message carries its block, whose proposal this node may have missed.
                 if self.thresholds().has_quorum(message.operator_ids.len()) {
-                    self.check_proposed_block(self.leader(round), &message.full_data);
+                    self.check_proposed_block(self.leader(round), &message.full_data, false);
                 }
             }
             QbftMessageType::RoundChange if !is_first => self.heard.left.extend(signers),
@@ -273,7 +279,12 @@ impl ProposalMonitor {
 
     /// Checks the parent and fee recipient of a leader's block, and caches the result. If the second round's
     /// leader proposes the same block again, it stays attributed to the first leader.
-    fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<BlockObjection> {
+    fn check_proposed_block(
+        &mut self,
+        leader: OperatorId,
+        value: &Value,
+        is_repeated: bool,
+    ) -> Option<BlockObjection> {
         if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
             return known.objection;
         }
@@ -292,7 +303,13 @@ impl ProposalMonitor {
             parent => payee.or(parent),
         };
         if self.proposed.len() < MAX_PROPOSALS {
-            self.proposed.push(ProposedBlock { leader, value: value.clone(), claims, objection });
+            self.proposed.push(ProposedBlock {
+                leader,
+                is_repeated,
+                value: value.clone(),
+                claims,
+                objection,
+            });
         }
         objection
     }

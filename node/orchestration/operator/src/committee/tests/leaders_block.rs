@@ -84,16 +84,23 @@ impl Scene {
 
     /// Whether the message is passed on to consensus.
     fn hear(&mut self, from: OperatorId, msg_type: QbftMessageType, round: u64, value: Vec<u8>) -> bool {
-        let word = QbftMessage {
+        self.hear_word(from, &self.word(msg_type, round, &value), value)
+    }
+
+    fn word(&self, msg_type: QbftMessageType, round: u64, value: &[u8]) -> QbftMessage {
+        QbftMessage {
             msg_type,
             height: self.scope.slot,
             round: Round(round),
             identifier: ByteList::default(),
-            root: full_data_root(&value),
+            root: full_data_root(value),
             data_round: Round(0),
             round_change_justification: List::empty(),
             prepare_justification: List::empty(),
-        };
+        }
+    }
+
+    fn hear_word(&mut self, from: OperatorId, word: &QbftMessage, value: Vec<u8>) -> bool {
         let event =
             self.world.signed(self.world.id(), MsgType::Consensus, word.as_ssz_bytes(), [from], value);
         let CommitteeEvent::Message { message, .. } = event else { panic!() };
@@ -160,6 +167,24 @@ async fn a_block_that_pays_the_wrong_recipient_stays_the_fault_of_the_first_lead
     let block = scene.decide(HEAD, WRONG_RECIPIENT);
     assert_eq!(block.proposed_by, Some(scene.leader(1)));
     assert_eq!(block.faults, [scene.fault(Flaw::FeeRecipient, true, WRONG_RECIPIENT)]);
+}
+
+/// It does not have the payload of such a block, so it must not be blamed for its loss.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_leader_that_repeats_a_prepared_block_is_not_taken_for_its_builder() {
+    for has_heard_first in [false, true] {
+        let mut scene = Scene::leading(2).await;
+        if has_heard_first {
+            scene.hear_proposal(1, HEAD, OWNERS);
+        }
+        let value = scene.value(HEAD, OWNERS);
+        let repeated = QbftMessage {
+            prepare_justification: List::new(vec![ByteList::default(); 3]).unwrap(),
+            ..scene.word(QbftMessageType::Proposal, 2, &value)
+        };
+        assert!(scene.hear_word(scene.leader(2), &repeated, value));
+        assert_eq!(scene.decide(HEAD, OWNERS).proposed_by, has_heard_first.then(|| scene.leader(1)));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
