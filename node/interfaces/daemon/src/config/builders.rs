@@ -47,7 +47,9 @@ impl TryFrom<Value> for BuilderSection {
         };
         let url = text("url")?.ok_or("url is required")?.trim().to_owned();
         if url.starts_with('{') {
-            return Err("a table in a variable must be TOML: put its url and auth_data in quotes");
+            return Err(
+                "a table in a variable must be TOML: put its url, its auth_data and a number of 19 digits or more in quotes",
+            );
         }
         if urls::split(&url)?.len() > 1 {
             return Err(

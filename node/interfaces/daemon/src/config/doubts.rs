@@ -1,7 +1,7 @@
 //! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
 //! start.
 
-use operator::OwnerRules;
+use operator::{DirectBuilder, OwnerRules};
 
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
@@ -11,6 +11,8 @@ use super::{NodeConfig, ProposalsSection};
 const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
 /// 1,000 ETH in gwei; a millionth of an ETH in wei.
 const MAX_BID_GWEI: u64 = 1_000_000_000_000;
+/// TOML's highest number. From there on a limit is meant as none.
+const UNLIMITED_GWEI: u64 = i64::MAX.unsigned_abs();
 /// Stands for a secret in the settings that a backup holds.
 pub const PUT_BACK: &str = "PUT-BACK";
 const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with its value";
@@ -50,6 +52,7 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     };
     doubt("proposals.min_bid_gwei", in_wei(proposals.min_bid_gwei));
     doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
+    doubt("proposals.builders", builders().find_map(trust_warning));
     doubt("proposals.builder_boost_factor", any_bid_warning(proposals, &OwnerRules::default()));
     for (position, entry) in proposals.owners.iter().enumerate() {
         let has_own_terms = entry.rules.builder_boost_factor.or(entry.rules.min_bid).is_some();
@@ -63,6 +66,10 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
             entry.rules.gloas_gas_limit.and_then(odd_limit),
         );
         doubt(&format!("proposals.owners[{position}]"), entry.rules.min_bid.and_then(in_wei));
+        doubt(
+            &format!("proposals.owners[{position}].builders"),
+            entry.rules.builders.iter().flatten().find_map(trust_warning),
+        );
     }
 
     let is_for_peers =
@@ -85,6 +92,13 @@ fn any_bid_warning(proposals: &ProposalsSection, rules: &OwnerRules) -> Option<&
         && rules.min_bid.unwrap_or(proposals.min_bid_gwei) == 0;
     takes_any.then_some(
         "lets any gossiped bid beat a local block from Gloas on, however little it pays: set min_bid_gwei, or lower the factor to 100 (MEV.md#settings-that-change-at-the-fork)",
+    )
+}
+
+/// A limit in wei is a billion times too high, and so trusts the builder with any payment.
+fn trust_warning(builder: &DirectBuilder) -> Option<&'static str> {
+    (MAX_BID_GWEI..UNLIMITED_GWEI).contains(&builder.max_execution_payment).then_some(
+        "has a max_execution_payment_gwei of 1,000 ETH or more, which limits nothing: give it in gwei, not in wei",
     )
 }
 

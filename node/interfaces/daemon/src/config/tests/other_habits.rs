@@ -259,6 +259,21 @@ fn what_was_hardly_meant_is_warned_of() {
         ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
         ("CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT", "200", "in gas"),
         ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
+        (
+            "CAPSTAN__PROPOSALS__BUILDERS",
+            "{ url = 'https://b.example/secret', max_execution_payment_gwei = 50000000000000000 }",
+            "limits nothing",
+        ),
+        (
+            "CAPSTAN__PROPOSALS__OWNERS",
+            "{ owner = '0x0101010101010101010101010101010101010101', builders = [{ url = 'https://b.example', max_execution_payment_gwei = 50000000000000000 }] }",
+            "owners[0].builders has a max_execution_payment_gwei",
+        ),
+        (
+            "CAPSTAN__PROPOSALS__BUILDERS",
+            "{ url = 'https://b.example', max_execution_payment_gwei = '18446744073709551615' }",
+            "",
+        ),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
         ("CAPSTAN__P2P__EXTERNAL_ADDRESS", "auto", "leave it unset"),
         ("capstan__safety__doppelganger", "true", "is ignored"),
