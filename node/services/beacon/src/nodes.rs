@@ -6,10 +6,10 @@ use crate::ask::panel::Panel;
 use crate::ask::parts::Batch;
 use crate::belief::Belief;
 use crate::belief::question::Question;
-use crate::http::Reply;
 use crate::http::call::{Budget, Budgets, Call};
 use crate::http::error::{BeaconError, CallError, ChainError, NodeName, Result, SettingsError};
 use crate::http::event::BeaconEvent;
+use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::Expectations;
 use crate::node::chain::slot_now;
@@ -24,7 +24,7 @@ use crate::node::slashing_stream::{self, Slashings};
 use crate::node::splits::{self, watch_branches};
 use crate::node::status::{NodeStatus, Status};
 use crate::node::stream::{Sink, follow, follow_each};
-use crate::node::supervise::{Query, Supervision};
+use crate::node::supervise::Supervision;
 use crate::node::timekeeper;
 use crate::node::verdicts::Validity;
 use serde::Serialize;
@@ -405,12 +405,13 @@ impl BeaconNodes {
     pub(crate) async fn read<T>(
         &self,
         call: Call,
-        query: impl Into<Query>,
+        request: Request,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
     ) -> Result<T> {
-        let (query, supervision) = (&query.into(), self.supervision());
+        let request = &request;
+        let supervision = self.supervision();
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_with_fallback(&node, call, query, deadline, read).await
+            supervision.ask(&node, call, request, deadline, read).await
         };
         self.read_with(call, ask).await
     }
@@ -419,13 +420,14 @@ impl BeaconNodes {
     pub(crate) async fn read_verified<T>(
         &self,
         call: Call,
-        query: impl Into<Query>,
+        request: Request,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> (NamedBlock, Vouches) + Copy,
     ) -> Result<T> {
-        let (query, supervision) = (&query.into(), self.supervision());
+        let request = &request;
+        let supervision = self.supervision();
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_verified(&node, call, query, deadline, read, named).await
+            supervision.ask_verified(&node, call, request, deadline, read, named).await
         };
         self.read_with(call, ask).await
     }
@@ -434,14 +436,15 @@ impl BeaconNodes {
     pub(crate) async fn read_fullest<T>(
         &self,
         call: Call,
-        query: impl Into<Query>,
+        request: Request,
         read: impl Fn(&Reply) -> Result<T, CallError> + Copy,
         named: impl Fn(&T) -> (NamedBlock, Vouches) + Copy,
         signers: impl Fn(&T) -> usize,
     ) -> Result<T> {
-        let (query, supervision) = (&query.into(), self.supervision());
+        let request = &request;
+        let supervision = self.supervision();
         let ask = |node: Arc<Node>, deadline| async move {
-            supervision.ask_verified(&node, call, query, deadline, read, named).await
+            supervision.ask_verified(&node, call, request, deadline, read, named).await
         };
         let answers = self.survey(call, ask).await?;
         answers.into_iter().max_by_key(signers).ok_or_else(|| self.no_usable_node(call))

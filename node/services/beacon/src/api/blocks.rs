@@ -18,7 +18,6 @@ use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
 use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::relay::RelayState;
-use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
 use futures::future::select_ok;
 use reqwest::header::HeaderValue;
@@ -92,7 +91,7 @@ impl BlockRequest {
         format!("randao_reveal={}{skip}", self.randao)
     }
 
-    fn block_query(&self, fork: BeaconFork) -> Result<Query> {
+    fn block_query(&self, fork: BeaconFork) -> Result<Request> {
         if fork.is_gloas() {
             return payloads::block_query(self);
         }
@@ -102,7 +101,7 @@ impl BlockRequest {
             slot.0,
             Root::from(*graffiti)
         );
-        Ok(Request::get(path).prefer_ssz().into())
+        Ok(Request::get(path).prefer_ssz())
     }
 }
 

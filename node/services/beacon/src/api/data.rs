@@ -12,7 +12,6 @@ use crate::node::Node;
 use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::set::Members;
 use crate::node::splits::LiveChains;
-use crate::node::supervise::Query;
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
 use common::time::unix_micros;
@@ -129,7 +128,7 @@ impl Fetcher {
     async fn fetch(self) -> Result<DataAnswer> {
         let Self { panel, members, asked, hold } = &self;
         let supervision = &*panel.supervision;
-        let request = &Query::from(request(*asked));
+        let request = &request(*asked);
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, *asked);
             let named =

@@ -1,8 +1,7 @@
 //! The payload timeliness committee (PTC), from Gloas on: its duties, data and payload attestations.
 //!
 //! Sources: beacon-APIs `getPtcDuties`, `producePayloadAttestationData`, `submitPayloadAttestationMessages`.
-//! Beacon nodes differ in where they expect the slot (in the query since beacon-APIs#626, in the path before)
-//! and in how they report that they saw no block (204, or 404 before).
+//! Beacon nodes differ in how they report that they saw no block: 204, 404 or a root of zeros.
 
 use crate::api::duties::{DependentRoots, DutiesJson, SlotDutyJson, indices_request};
 use crate::ask::broadcast::Submission;
@@ -11,7 +10,6 @@ use crate::http::error::{CallError, Result};
 use crate::http::json::read_object;
 use crate::http::{Reply, Request};
 use crate::node::optimism::{NamedBlock, Vouches};
-use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
 use types::{BeaconFork, BeaconRole, Epoch, PublicKeyBytes, Root, Slot, ValidatorDuty, ValidatorIndex};
@@ -65,14 +63,12 @@ impl BeaconNodes {
     /// See [`BeaconError`](crate::BeaconError).
     pub async fn payload_attestation_data(&self, slot: Slot) -> Result<Option<PayloadAttestationData>> {
         let call = Call::PayloadAttestationData;
-        let path = "/eth/v1/validator/payload_attestation_data";
-        let asked = Request::get(format!("{path}?slot={}", slot.0)).prefer_ssz();
-        let before = Request::get(format!("{path}/{}", slot.0)).prefer_ssz();
+        let path = format!("/eth/v1/validator/payload_attestation_data?slot={}", slot.0);
         let read = |reply: &Reply| read_payload_data(reply, slot);
         // This attests that the payload was timely, not that it is valid.
         let named =
             |data: &PayloadAttestationData| (NamedBlock::Head(data.beacon_block_root), Vouches::Block);
-        match self.read_verified(call, Query::with_fallback(asked, before), read, named).await {
+        match self.read_verified(call, Request::get(path).prefer_ssz(), read, named).await {
             Ok(data) => Ok(Some(data)),
             Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),

@@ -9,7 +9,6 @@ use crate::http::call::Call;
 use crate::http::error::{CallError, Result};
 use crate::http::json::{encode, read_ssz};
 use crate::http::{Encoding, Reply, Request};
-use crate::node::supervise::Query;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use types::beacon::block::contents::BeaconBlock;
@@ -19,7 +18,7 @@ use types::preset::{ByPreset, Preset};
 use types::{BeaconFork, Decode, Mainnet, Minimal, PresetName, Root};
 
 /// Builds the request for a block.
-pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Query> {
+pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Request> {
     let BlockRequest { slot, graffiti, boost, .. } = *wanted;
     let reveal = wanted.randao_query();
     let config = wanted.builders.body(boost);
@@ -29,7 +28,7 @@ pub(crate) fn block_query(wanted: &BlockRequest) -> Result<Query> {
         Root::from(graffiti)
     );
     let request = Request::post(path, encode(Call::ProduceBlock, &config)?);
-    Ok(request.prefer_ssz().version(BeaconFork::Gloas.name()).into())
+    Ok(request.prefer_ssz().version(BeaconFork::Gloas.name()))
 }
 
 /// The JSON response.

@@ -7,13 +7,13 @@
 //! From Gloas on a block's payload follows it, and Grandine calls the block optimistic until then. Such a
 //! block counts as verified for everything that does not vouch for that payload.
 
-use crate::http::Reply;
 use crate::http::call::Call;
 use crate::http::error::CallError;
+use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::chain::is_gloas_at;
 use crate::node::heads::{self, Header};
-use crate::node::supervise::{Query, Supervision};
+use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
 use std::fmt::Display;
 use std::sync::Arc;
@@ -51,7 +51,7 @@ impl Vouches {
 }
 
 impl Supervision {
-    /// Like [`Self::ask_with_fallback`], for a response to be signed.
+    /// Like [`Self::ask`], for a response to be signed.
     ///
     /// # Errors
     /// See [`CallError`]; also if the node is optimistic, or the block unverified.
@@ -59,13 +59,13 @@ impl Supervision {
         &self,
         node: &Node,
         call: Call,
-        query: &Query,
+        request: &Request,
         deadline: Instant,
         read: impl Fn(&Reply) -> Result<T, CallError>,
         named: impl Fn(&T) -> (NamedBlock, Vouches),
     ) -> Result<T, CallError> {
         refuse_optimistic(node)?;
-        let answer = self.ask_with_fallback(node, call, query, deadline, read).await?;
+        let answer = self.ask(node, call, request, deadline, read).await?;
         let (named, vouches) = named(&answer);
         let (NamedBlock::Head(root) | NamedBlock::Asked(root)) = named;
         let will_do = || match self.verdicts.of(root) {

@@ -173,57 +173,6 @@ impl Supervision {
     }
 }
 
-/// A request, and its older form for nodes that do not know the newer one.
-#[derive(Debug, Clone)]
-pub(crate) struct Query {
-    request: Request,
-    fallback: Option<Request>,
-}
-
-impl From<Request> for Query {
-    fn from(request: Request) -> Self {
-        Self { request, fallback: None }
-    }
-}
-
-impl Query {
-    pub const fn with_fallback(request: Request, fallback: Request) -> Self {
-        Self { request, fallback: Some(fallback) }
-    }
-}
-
-impl Supervision {
-    /// Like [`Self::ask`], but retries in the older form if the node rejects the newer one, with whichever
-    /// status its client uses for that.
-    ///
-    /// # Errors
-    /// See [`CallError`].
-    pub async fn ask_with_fallback<T>(
-        &self,
-        node: &Node,
-        call: Call,
-        query: &Query,
-        deadline: Instant,
-        read: impl Fn(&Reply) -> Result<T, CallError>,
-    ) -> Result<T, CallError> {
-        let answer = self.ask(node, call, &query.request, deadline, &read).await;
-        match (&answer, &query.fallback) {
-            (Err(error), Some(fallback)) if error.is_final() => {
-                match self.ask(node, call, fallback, deadline, read).await {
-                    // Then the first error was about the request, and names the cause.
-                    Err(second)
-                        if second.is_unknown_call() && (error.is_not_found() || !error.is_unknown_call()) =>
-                    {
-                        answer
-                    }
-                    second => second,
-                }
-            }
-            (Ok(_) | Err(_), _) => answer,
-        }
-    }
-}
-
 /// The last logged readiness of a node, so that only changes are logged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LoggedState {

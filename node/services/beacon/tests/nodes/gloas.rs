@@ -212,7 +212,7 @@ async fn seats_in_the_payload_timeliness_committee_are_read() {
 }
 
 #[tokio::test]
-async fn what_was_seen_of_a_payload_is_asked_for_in_either_form() {
+async fn what_was_seen_of_a_payload_is_read_in_either_encoding() {
     let node = FakeNode::start().await;
     node.then(
         PATH_OBSERVATION,
@@ -224,10 +224,16 @@ async fn what_was_seen_of_a_payload_is_asked_for_in_either_form() {
     assert_eq!(nodes.payload_attestation_data(Slot(15)).await.unwrap(), Some(seen));
     assert_eq!(node.seen(PATH_OBSERVATION)[0].query, "slot=15");
     assert!(nodes.payload_attestation_data(Slot(16)).await.is_err(), "an answer for another slot");
+}
 
-    let older = FakeNode::start().await;
-    older.on(&format!("{PATH_OBSERVATION}/15"), Answer::Json(200, OBSERVATION_JSON.into()));
-    assert_eq!(connect(&[&older]).await.payload_attestation_data(Slot(15)).await.unwrap(), Some(seen));
+/// Lighthouse 9.0.0 answers 400 if it is then asked with the slot in the path.
+#[tokio::test]
+async fn a_node_that_saw_no_block_is_asked_nothing_else() {
+    let node = FakeNode::start().await;
+    let unknown = r#"{"code":400,"message":"BAD_REQUEST: Unsupported endpoint version: v1"}"#;
+    node.on(PATH_OBSERVATION, Answer::Json(204, String::new()));
+    node.on(&format!("{PATH_OBSERVATION}/15"), Answer::Json(400, unknown.into()));
+    assert_eq!(connect(&[&node]).await.payload_attestation_data(Slot(15)).await, Ok(None));
 }
 
 #[tokio::test]
