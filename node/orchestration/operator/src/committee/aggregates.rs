@@ -8,7 +8,7 @@
 //! for again: until the slot ends if there is nothing to propose, and otherwise briefly.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use duty::Input;
@@ -41,6 +41,11 @@ impl EffectExecutor {
         let DutyRun { id, scope, .. } = *run;
         let decided = Arc::clone(&self.decided);
         let is_decided = Arc::clone(&run.is_decided);
+        let fetches = Arc::clone(&run.aggregate_fetches);
+        let number = fetches.fetch_add(1, Ordering::Relaxed).saturating_add(1);
+        // A later request of the duty includes this one, and consensus waits for the answers to both.
+        let is_needless =
+            move || is_decided.load(Ordering::Relaxed) || fetches.load(Ordering::Relaxed) > number;
         self.spawn_input_task(id, |context| async move {
             let clock = &context.clock;
             let slot = wanted.slot;
@@ -56,20 +61,20 @@ impl EffectExecutor {
                 // contain only other validators' attestations.
                 let _ = timeout(max_wait, decided.wait_until_finished(slot)).await;
             }
-            Some(Input::Fetched(wanted.fetch_within_slot(&context, scope, &decided, &is_decided).await))
+            Some(Input::Fetched(wanted.fetch_within_slot(&context, scope, &decided, is_needless).await))
         });
     }
 }
 
 impl AggregatesToFetch {
-    /// Fetches the aggregates and contributions, and again while some are missing. It stops once the duty
-    /// `is_decided` on another operator's.
+    /// Fetches the aggregates and contributions, and again while some are missing. It stops once that
+    /// `is_needless`.
     pub(crate) async fn fetch_within_slot(
         &self,
         context: &Context,
         scope: DutyScope,
         votes: &DecidedAttestations,
-        is_decided: &AtomicBool,
+        is_needless: impl Fn() -> bool,
     ) -> Option<FetchedData> {
         let slot = self.slot;
         let times = context.clock.times();
@@ -84,13 +89,13 @@ impl AggregatesToFetch {
             let request = Box::pin(self.fetch_for_decided_vote(context, votes.get(slot), &note));
             found = context.time_beacon_request(scope, request).await.or(found);
             let missing = self.count_missing(found.as_ref());
-            if missing == 0 {
+            if missing == 0 || is_needless() {
                 return found;
             }
             if found.is_some() {
                 retry.end_within(times.missing_aggregates_wait());
             }
-            if is_decided.load(Ordering::Relaxed) || !retry.pause().await {
+            if !retry.pause().await {
                 let error = last_error.lock().clone();
                 tracing::warn!(%slot, missing, %error, "no aggregate or contribution");
                 return found;

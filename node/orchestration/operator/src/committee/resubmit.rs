@@ -64,7 +64,8 @@ fn worth_repeating(result: &Result<Refused, BeaconError>, count: usize) -> Vec<u
 
 fn may_pass(refusal: &str) -> bool {
     let letters = refusal.to_lowercase().replace([' ', '_'], "");
-    !LASTING.iter().any(|words| letters.contains(words))
+    // A busy Nimbus 26.12.1 says "timeout checking signature".
+    letters.contains("timeout") || !LASTING.iter().any(|words| letters.contains(words))
 }
 
 /// Updates the result `before` by the `answer` to an attempt with the objects of the indices `repeated`.
@@ -129,6 +130,14 @@ mod tests {
         let (result, sent) = submitted(answers).await;
         assert_eq!(sent, ["abcd", "abcd", "bd", "bd"]);
         assert_eq!(result, refusal(&[(0, "PriorAttestationKnown"), (3, "Invalid signature")]));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_signature_that_a_busy_node_did_not_get_to_check_is_sent_again() {
+        let busy = refusal(&[(2, "SingleAttestation: timeout checking signature")]);
+        let (result, sent) = submitted(vec![busy, refusal(&[])]).await;
+        assert_eq!(sent, ["abcd", "c"]);
+        assert_eq!(result, Ok(Vec::new()));
     }
 
     #[tokio::test]

@@ -284,8 +284,8 @@ impl Runner {
             }
             if !self.consensus.is_started() {
                 // An aggregator committee duty will ask the beacon node again when more selection proofs
-                // reach a quorum.
-                self.fetching = !self.is_aggregator_committee();
+                // reach a quorum, and may have done so already.
+                self.fetching = !self.is_aggregator_committee() || self.pending_fetches > 0;
                 self.blocked_by = Some(FailureReason::NoOwnValue);
             }
             return Ok(());

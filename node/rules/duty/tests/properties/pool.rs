@@ -1,12 +1,12 @@
 //! The crypto pool takes its time: what the committee sends meanwhile does not end a duty.
 
 use duty::runner::{PreviousDuty, Runner};
-use duty::{Effect, Input, RecombineTask, Stage};
+use duty::{Effect, Input, Milestone, RecombineTask, Stage};
 use types::{BeaconFork, SignedSsvMessage, SsvFork};
 
 use crate::machine::{Done, Machine};
 use crate::recipes::aggregator_committee_plan;
-use crate::runner::{Recipe, Selects, Walking, setup};
+use crate::runner::{Recipe, Selects, Walking, answer, setup};
 use crate::seeded::Rng;
 use crate::standin::{MEMBERS, own, recombine};
 use crate::tag::signed_by;
@@ -30,8 +30,8 @@ fn proofs(recipe: &Recipe, place: usize) -> SignedSsvMessage {
     signed_by(own(place).operator, sent.next().unwrap())
 }
 
-#[test]
-fn a_committee_with_all_proofs_received_waits_for_the_pool() {
+/// An aggregator committee duty that has received all selection proofs, and what it asks the pool for.
+fn with_all_proofs() -> (Runner, Vec<RecombineTask>) {
     let plan = aggregator_committee_plan();
     let recipe = Recipe { plan, fork: SsvFork::Boole, beacon_fork: BeaconFork::Fulu, selects: Selects::All };
     let mut runner =
@@ -40,12 +40,33 @@ fn a_committee_with_all_proofs_received_waits_for_the_pool() {
     for place in 0..MEMBERS {
         effects.extend(runner.step(Input::Message(proofs(&recipe, place))).effects);
     }
-    assert!(!runner.has_ended());
     let tasks: Vec<RecombineTask> = effects
         .into_iter()
         .filter_map(|effect| if let Effect::Recombine { tasks, .. } = effect { Some(tasks) } else { None })
         .flatten()
         .collect();
+    (runner, tasks)
+}
+
+#[test]
+fn a_committee_with_all_proofs_received_waits_for_the_pool() {
+    let (mut runner, tasks) = with_all_proofs();
+    assert!(!runner.has_ended());
     let step = runner.step(Input::Recombined { stage: Stage::Pre, results: recombine(&tasks) });
     assert!(step.effects.iter().any(|effect| matches!(effect, Effect::Fetch(_))));
+}
+
+#[test]
+fn an_empty_answer_for_the_first_proofs_does_not_discard_the_answer_for_all() {
+    let (mut runner, tasks) = with_all_proofs();
+    let (early, late) = tasks.split_at(1);
+    let [_, for_all] = [early, late].map(|tasks| {
+        let step = runner.step(Input::Recombined { stage: Stage::Pre, results: recombine(tasks) });
+        let fetch = |effect| if let Effect::Fetch(fetch) = effect { Some(fetch) } else { None };
+        step.effects.into_iter().find_map(fetch).unwrap()
+    });
+    assert!(runner.step(Input::Fetched(None)).refusal.is_none());
+    let found = (0..20).find_map(|seed| answer(&for_all, BeaconFork::Fulu, own(0), &mut Rng::new(seed)));
+    let step = runner.step(Input::Fetched(found));
+    assert!(step.effects.iter().any(|effect| matches!(effect, Effect::Reached(Milestone::Value))));
 }

@@ -61,7 +61,7 @@ static BLOCKS: LazyLock<[Vec<AnyProposedBlock>; 2]> = LazyLock::new(|| {
     [blinded.collect(), full.collect()]
 });
 
-fn answer(fetch: &FetchRequest, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<FetchedData> {
+pub fn answer(fetch: &FetchRequest, fork: BeaconFork, own: Own, rng: &mut Rng) -> Option<FetchedData> {
     if rng.one_in(40) {
         return None;
     }

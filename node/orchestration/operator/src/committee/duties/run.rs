@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Stage, Step};
 use types::{BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex};
@@ -124,6 +124,8 @@ pub(crate) struct DutyRun {
     pub has_consensus_answer: bool,
     /// Whether consensus has decided. Shared with the task that requests the block.
     pub is_decided: Arc<AtomicBool>,
+    /// How often the runner has asked for aggregates. Shared with the tasks that request them.
+    pub aggregate_fetches: Arc<AtomicUsize>,
     /// Whether the beacon nodes delayed the attestation data beyond the duty's slot. Set by the fetching
     /// task.
     pub is_data_late: Arc<AtomicBool>,
@@ -185,6 +187,7 @@ impl DutyRun {
             missed_round: Round::NONE,
             has_consensus_answer: false,
             is_decided: Arc::default(),
+            aggregate_fetches: Arc::default(),
             is_data_late: Arc::default(),
             has_data: false,
             reported: HealthReportFlags::default(),

@@ -2,7 +2,7 @@
 
 use beacon::{AttesterDuties, AttesterDuty, ProposerDuties};
 use duty::collector::SignatureId;
-use duty::runner::{FetchedData, Signable, SignedDutyMessage};
+use duty::runner::{FetchRequest, FetchedData, Signable, SignedDutyMessage};
 use duty::{SignedObject, SigningObject};
 use futures::FutureExt;
 use futures::future::join_all;
@@ -146,7 +146,7 @@ async fn count_contributions(world: &World, node: &FakeNode, is_decided: bool) -
     let wanted = AggregatesToFetch { slot: world.slot, committees: Vec::new(), subcommittees: vec![1, 2] };
     let scope = scope(world, RunnerRole::SyncCommitteeContribution);
     let votes = DecidedAttestations::default();
-    let found = wanted.fetch_within_slot(&world.context, scope, &votes, &is_decided.into()).await;
+    let found = wanted.fetch_within_slot(&world.context, scope, &votes, || is_decided).await;
     if let Some(FetchedData::Aggregates { contributions, .. }) = found { contributions.len() } else { 0 }
 }
 
@@ -169,6 +169,30 @@ async fn a_contribution_that_never_comes_holds_up_neither_the_others_nor_a_decid
     node.then(PATH_CONTRIBUTION, [Answer::By(Arc::new(contribution)), failure(404)]);
     assert_eq!(count_contributions(&world, &node, false).await, 1);
     assert!(world.context.clock.time_into(world.slot) < Duration::from_secs(SLOT_SECONDS - 20));
+}
+
+/// A selection proof that comes late causes a second request, and consensus waits for both answers.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_that_finds_nothing_ends_once_the_duty_has_made_a_wider_one() {
+    let (mut world, node) = world_at(SLOT_SECONDS / 2, &TO_GLOAS[..5]).await;
+    let slot = world.slot;
+    let data = AttestationData::of_vote(&world.beacon_vote(), slot, CommitteeIndex(0));
+    node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+    let only_second = |seen: &Seen| {
+        if seen.query.contains("subcommittee_index=2") { contribution(seen) } else { failure(404) }
+    };
+    node.on(PATH_CONTRIBUTION, Answer::By(Arc::new(only_second)));
+    let id = world.id();
+    let prepare = world.assignment();
+    world.committee.open(prepare).await;
+    let CommitteeTask { interpreter, runs, .. } = &mut world.committee;
+    let run = runs.get_mut(&id).unwrap();
+    for subcommittees in [vec![1], vec![1, 2]] {
+        let request = FetchRequest::Aggregates { slot, committees: Vec::new(), subcommittees };
+        interpreter.run_effect(run, Effect::Fetch(request), InputOrigin::default()).await;
+    }
+    assert!(matches!(world.open_answer().await, Input::Fetched(None)), "the first holds up the second");
+    assert!(matches!(world.open_answer().await, Input::Fetched(Some(_))));
 }
 
 #[tokio::test(flavor = "multi_thread")]
