@@ -193,8 +193,7 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
         object: Signable::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
         signature: types::SignatureBytes([1; 96]),
     };
-    let (answers, ()) =
-        tokio::join!(biased; submit(&world.context, scope, vec![exit]), meanwhile);
+    let (answers, ()) = tokio::join!(biased; submit(&world.context, scope, vec![exit]), meanwhile);
     answers[0].1.is_ok()
 }
 

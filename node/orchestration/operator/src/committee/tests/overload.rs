@@ -110,6 +110,11 @@ fn queue(world: &mut World, round: Option<u64>) {
 }
 
 fn queue_as(world: &mut World, round: Option<u64>, pace: Pace) {
+    let message = outgoing(world, round, pace);
+    world.committee.interpreter.outbox.push(message);
+}
+
+fn outgoing(world: &World, round: Option<u64>, pace: Pace) -> OutgoingMsg {
     let CommitteeEvent::Message { id, message } = world.prepare_of(world.own) else {
         panic!("it is a message")
     };
@@ -124,7 +129,7 @@ fn queue_as(world: &mut World, round: Option<u64>, pace: Pace) {
     let message = qbft::UnsignedMessage { message, full_data: ByteList::empty() };
     let mut message = OutgoingMsg::new(&world.committee.runs[&id], message, Work::Other);
     message.urgency.pace = pace;
-    world.committee.interpreter.outbox.push(message);
+    message
 }
 
 fn warnings(world: &World) -> Vec<String> {
@@ -197,7 +202,9 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
 async fn a_full_outbox_drops_its_oldest_and_says_so() {
     let mut world = prepared().await;
     queue(&mut world, Some(1));
-    (1..QUEUE_CAPACITY).for_each(|_| queue(&mut world, None));
+    // Copies, because on a busy machine so many RSA signatures outlast the duty.
+    let filler = outgoing(&world, None, Pace::Soon);
+    (1..QUEUE_CAPACITY).for_each(|_| world.committee.interpreter.outbox.push(filler.clone()));
     assert!(warnings(&world).is_empty());
     queue(&mut world, None);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
