@@ -19,6 +19,9 @@
 //! | a local block after a silent builder, signed | 2.9 s | asked at 2, built 0.5, four hops 0.4 |
 //! | an attestation, from its block's arrival | 1.35 s | the best data 0.5, four hops 0.4, batches 0.45 |
 //!
+//! The second row is a last resort: it leaves only 0.1 s for propagation. And a beacon node gets a whole
+//! round to answer, so with the longest delay that block is signed at 3.4 s, too late.
+//!
 //! The entries are in [`duties`], [`requests`] and [`background`], and the rounds of consensus in [`rounds`].
 //! Each is in milliseconds of a 12 s slot, and scales with the slot. One that ends in `_at`, `_due`, `_from`
 //! or `_until` counts from the start of the slot; the others are lengths.
