@@ -1,5 +1,5 @@
 // The check for a second signer, by Lighthouse's own word on liveness.
-import { epochOf } from "../../lib/beacon-api.mjs";
+import { epochOf, firstSlotOf } from "../../lib/beacon-api.mjs";
 import { dutyKey } from "../../lib/keys.mjs";
 import { examples } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
@@ -10,6 +10,8 @@ import { LAST_EPOCH, NEWCOMERS } from "./plan.mjs";
 /** @import { Prometheus } from "../../network/prometheus.mjs" */
 
 export const SECOND_SIGNER_ALERT = "CapstanSecondSigner";
+/** The node names a second signer that outlasts the first epoch after the wait, and the rule waits a minute more. */
+const PAGED_BY = firstSlotOf(LAST_EPOCH + 1) + 10;
 
 /** @param {Network} net */
 export async function registerNewcomers(net) {
@@ -48,6 +50,8 @@ export async function claimNewcomers(net, prometheus) {
   const signed = roles.flatMap((role) => evidence.items(role, windowOf(0, LAST_EPOCH + 1))).filter(({ validator }) => validator === live);
   const elsewhere = epochsOnChain(net, live);
   report.check("no operator signs for the newcomer that is live elsewhere", elsewhere.includes(LAST_EPOCH) && signed.length === 0, `live in the epochs ${elsewhere.join(" ")}; ${signed.length} signed${examples(signed, ({ key }) => key)}`);
-  const paged = (await prometheus.firing()).filter(({ alertname }) => alertname === SECOND_SIGNER_ALERT);
-  report.check(`${SECOND_SIGNER_ALERT} fires at every operator`, paged.length === plan.operators.length, `at ${paged.length}`);
+  const paged = async () => (await prometheus.firing()).filter(({ alertname }) => alertname === SECOND_SIGNER_ALERT).length;
+  while ((await paged()) < plan.operators.length && net.slot < PAGED_BY) await net.reach(net.slot + 1);
+  const count = await paged();
+  report.check(`${SECOND_SIGNER_ALERT} fires at every operator`, count === plan.operators.length, `at ${count} in slot ${net.slot}`);
 }
