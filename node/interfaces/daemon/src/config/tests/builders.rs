@@ -158,7 +158,7 @@ fn a_builder_is_listed_twice_however_its_url_is_spelled() {
     }
 }
 
-/// Or else `capstan stop` could not reach a node that an earlier release has started with this file.
+/// Or else `capstan stop` could not reach a running node whose file has been edited since its start.
 #[test]
 fn a_refused_entry_does_not_hide_the_node() {
     let dir = tempfile::tempdir().unwrap();
