@@ -13,6 +13,11 @@ use types::{Epoch, Slot};
 /// Maximum time to sleep before reading the wall clock again.
 const MAX_SLEEP: Duration = Duration::from_secs(2);
 
+/// Converts a duration to microseconds, saturating.
+pub(crate) fn to_micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
 /// Converts wall clock time to the slots and epochs of the beacon chain.
 #[derive(Debug, Clone)]
 pub struct SlotClock {

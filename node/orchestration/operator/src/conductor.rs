@@ -37,15 +37,15 @@ use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, set_outcome};
+use crate::monitor::lag;
+use crate::monitor::state::{MonitorState, SlotMonitors};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{BeaconTimes, max_plausible_slot};
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::duplicate_instance::{DuplicateInstance, SearchStage};
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::guards::{SafetyState, SlotMonitors};
 use crate::safety::identity::OperatorIdentity;
-use crate::safety::lag;
 use crate::safety::liveness::LivenessWatch;
 use crate::safety::used_slots::SentSlots;
 use crate::schedule::DutyScheduler;
@@ -307,7 +307,7 @@ fn build_shared_context(
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
     ledger.load_last_journal_slot(log);
     let watch = DoppelgangerHandle::new(safety.doppelganger);
-    let guards = Arc::new(SafetyState::new(watch.clone()));
+    let guards = Arc::new(MonitorState::new(watch.clone()));
     let nodes = beacon.clone();
     let freshness =
         RegistryFreshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)

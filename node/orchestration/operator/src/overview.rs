@@ -23,14 +23,14 @@ use crate::intake::verdicts::{GossipCounts, VerdictCounters};
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::recent_inclusion::RoleInclusion;
 use crate::ledger::{DutyCounts, Ledger};
+use crate::monitor::lag::CpuLag;
+use crate::monitor::registration_mismatch::RegistrationMismatch;
+use crate::monitor::results::DutyOutcomes;
+use crate::monitor::state::MonitorState;
 use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::freshness::{RegistryAge, RegistryFreshness};
-use crate::safety::guards::SafetyState;
-use crate::safety::lag::CpuLag;
-use crate::safety::registration_mismatch::RegistrationMismatch;
-use crate::safety::results::DutyOutcomes;
 use crate::state::condition::{self, AssignedValidator, ValidatorCondition};
 use crate::state::costs::DutyCost;
 use crate::state::directory::RegistrySnapshot;
@@ -151,7 +151,7 @@ pub struct Overview {
     pub(crate) ledger: Arc<Ledger>,
     pub(crate) journal: JournalWriter,
     pub(crate) log: DutyLog,
-    pub(crate) guards: Arc<SafetyState>,
+    pub(crate) guards: Arc<MonitorState>,
     pub(crate) freshness: RegistryFreshness,
     pub(crate) verdicts: VerdictCounters,
     pub(crate) drops: DropCounters,

@@ -15,6 +15,7 @@ const OPERATOR: Floors = &[
     &["state"],
     &["ledger"],
     &["safety"],
+    &["monitor"],
     &["committee"],
     &["intake"],
     &["overview", "schedule"],

@@ -30,9 +30,9 @@ use crate::committee::signing::signer::{DutySigner, SignJob, SignResult};
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
+use crate::monitor::state::MonitorState;
 use crate::pool::{CryptoPool, Priority};
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::guards::SafetyState;
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::used_slots::SentSlots;
 use crate::state::costs::ClusterCosts;
@@ -84,7 +84,7 @@ pub(crate) struct Context {
     pub statuses: ValidatorStatuses,
     pub proposals: ProposalConfig,
     pub skips_silent_leaders: bool,
-    pub guards: Arc<SafetyState>,
+    pub guards: Arc<MonitorState>,
     pub freshness: RegistryFreshness,
     /// The Tokio runtime on which committee tasks are spawned. A message may start a task from a crypto pool
     /// thread, which is outside any runtime.

@@ -7,8 +7,8 @@ use journal::Party;
 
 use super::Status;
 use crate::ledger::recent_inclusion::RoleInclusion;
+use crate::monitor::slowness::SlowDependency;
 use crate::safety::doppelganger::DoppelgangerStatus;
-use crate::safety::slowness::SlowDependency;
 
 impl Status {
     /// Returns every problem that the readiness check reports, whether or not it makes the node unready.
@@ -175,10 +175,10 @@ mod tests {
     use types::{OperatorId, Slot};
 
     use super::*;
+    use crate::monitor::lag::CpuLag;
+    use crate::monitor::results::DutyOutcomes;
     use crate::safety::clock_offset::ClockState;
     use crate::safety::freshness::RegistryAge;
-    use crate::safety::lag::CpuLag;
-    use crate::safety::results::DutyOutcomes;
 
     fn ready() -> Status {
         let registry_age = RegistryAge { seconds: Some(1), limit_seconds: 384, ..RegistryAge::default() };

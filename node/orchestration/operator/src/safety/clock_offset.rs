@@ -17,7 +17,7 @@ use std::time::Duration;
 use beacon::ClockOffset;
 use health::Reason;
 
-use crate::safety::slowness::to_micros;
+use crate::clock::to_micros;
 
 /// Offset of our clock from the beacon nodes' clocks above which the clock alarm is raised.
 const ALARM_OFFSET: Duration = Duration::from_millis(100);

@@ -9,7 +9,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use types::Slot;
 
 use crate::clock::SlotClock;
-use crate::safety::guards::SafetyState;
+use crate::monitor::state::MonitorState;
 use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
@@ -19,7 +19,7 @@ pub(crate) struct HeadListener {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
     pub wake_fetcher: Arc<Notify>,
-    pub guards: Arc<SafetyState>,
+    pub guards: Arc<MonitorState>,
     pub heads: watch::Sender<Option<SeenHead>>,
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use types::{Address, CommitteeId, MessageId, Slot};
 
+use crate::clock::to_micros;
 use crate::state::directory::RegistrySnapshot;
 
 /// The number of consecutive slots covered by one bucket of costs. A bucket expires as a whole.
@@ -60,11 +61,6 @@ impl DutyCost {
     fn add(&mut self, other: Self) {
         *self = self.zip_fields(other, u64::saturating_add);
     }
-}
-
-/// Returns `time` in microseconds, saturating at `u64::MAX`.
-fn to_micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
 /// Who caused a cost: a committee and an owner, which identify a cluster. If the owner is `None`, all

@@ -9,8 +9,8 @@ use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::duties::run::DataArrival;
 use crate::committee::{Context, DutyRun, EffectExecutor};
-use crate::safety::results::DutyFailure;
-use crate::safety::slowness::SlowDependency;
+use crate::monitor::results::DutyFailure;
+use crate::monitor::slowness::SlowDependency;
 use crate::state::ranks::PriorityTier;
 
 /// The duties that failed while a batch of events was handled, collected for logging. Each entry has the

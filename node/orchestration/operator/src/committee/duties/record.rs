@@ -9,10 +9,10 @@ use journal::{DutyRecord, Party, Wait};
 use tokio::time::Instant;
 use types::{OperatorId, RunnerRole, Slot, ValidatorIndex};
 
+use crate::clock::to_micros;
 use crate::clock::unix_micros;
 use crate::committee::{Context, DutyRun, StartTrigger};
 use crate::ledger::scope::DutyScope;
-use crate::safety::slowness::to_micros;
 
 /// Adds a warning to a duty's record, unless the record already has it.
 pub(crate) fn add_warning(record: &mut DutyRecord, warning: Warning) {

@@ -12,8 +12,8 @@ use types::{Root, Slot};
 
 use crate::committee::Context;
 use crate::committee::gas_limit::poll::RegistrationDraft;
+use crate::monitor::registration_mismatch::GAS_LIMITS;
 use crate::pool::Priority;
-use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::PriorityTier;
 use crate::state::urgency::{Pace, Urgency};
 

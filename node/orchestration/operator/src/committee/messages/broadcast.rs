@@ -11,7 +11,7 @@ use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, Signed
 
 use crate::committee::{Context, DutyId, DutyRun};
 use crate::ledger::scope::DutyScope;
-use crate::safety::waits::CallTimer;
+use crate::monitor::waits::CallTimer;
 use crate::state::costs::DutyCost;
 use crate::state::urgency::{Pace, Urgency, Work};
 

@@ -21,13 +21,13 @@ use types::{PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex};
 use vault::{FloorStatus, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
+use crate::monitor::slowness::SigningIoTimers;
+use crate::monitor::waits::CallTimer;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{self, BeaconTimes, MaxSignableSlots, REACH_EPOCHS};
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::slashable::SigningGuards;
-use crate::safety::slowness::SigningIoTimers;
-use crate::safety::waits::CallTimer;
 use crate::state::directory::RegistrySnapshot;
 
 pub(crate) use attestations::wait_for_verification;

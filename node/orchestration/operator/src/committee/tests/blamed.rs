@@ -9,8 +9,8 @@ use vault::{SigningIo, SigningIoTimer};
 use super::promise::run;
 use super::*;
 use crate::committee::aggregates::AggregatesToFetch;
-use crate::safety::lag::CpuLag;
-use crate::safety::results::DutyOutcomes;
+use crate::monitor::lag::CpuLag;
+use crate::monitor::results::DutyOutcomes;
 
 /// More than a party may take in slots of three seconds.
 const TOO_LONG: Duration = Duration::from_millis(300);

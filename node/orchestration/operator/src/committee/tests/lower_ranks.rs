@@ -142,7 +142,7 @@ impl Joined {
     /// The codes of the committees' reasons, so many slots ago.
     fn judged(&self, ago: u64) -> Vec<health::Code> {
         let context = &self.world.context;
-        let sources = crate::safety::committee_watch::HealthInputs {
+        let sources = crate::monitor::committee_watch::HealthInputs {
             rules: &context.clock.rules().network,
             directory: &context.directory.load(),
             statuses: &context.statuses,
@@ -334,7 +334,8 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
             let now = joined.overview().clock.epoch();
             watch.lock().update(now, &[7, 8].map(ValidatorIndex).map(candidate));
             cleared.into_iter().for_each(|index| watch.lock().record_quorum(ValidatorIndex(index), now));
-            let status = Overview { guards: Arc::new(SafetyState::new(watch)), ..joined.overview() }.status();
+            let status =
+                Overview { guards: Arc::new(MonitorState::new(watch)), ..joined.overview() }.status();
             let report = health::judge(status.readiness_problems(3), health::Role::Operator);
             assert_eq!(
                 (

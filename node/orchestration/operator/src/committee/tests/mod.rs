@@ -79,10 +79,10 @@ use crate::committee::signing::signer::DutySigner;
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
+use crate::monitor::state::MonitorState;
 use crate::pool::CryptoPool;
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::tests::registry_synced_to;
-use crate::safety::guards::SafetyState;
 use crate::safety::identity::OperatorIdentity;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::exits::ExitTracker;
@@ -280,7 +280,7 @@ impl World {
             statuses: ValidatorStatuses::default(),
             proposals: ProposalConfig::default(),
             skips_silent_leaders: true,
-            guards: Arc::new(SafetyState::new(watch)),
+            guards: Arc::new(MonitorState::new(watch)),
             freshness,
             runtime: tokio::runtime::Handle::current(),
         });

@@ -7,8 +7,8 @@ use journal::{DutyRole, Outcome};
 use super::promise::run;
 use super::unknown_fork::{AHEAD, prepare_an_attestation, world_under};
 use super::*;
-use crate::safety::lag::CpuLag;
-use crate::safety::results::DutyOutcomes;
+use crate::monitor::lag::CpuLag;
+use crate::monitor::results::DutyOutcomes;
 
 /// The results once the next slot's committee duty is due.
 async fn results(world: &mut World) -> DutyOutcomes {

@@ -20,9 +20,9 @@ use super::tally::{DutyResult, Failure, Outcome};
 use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::signing::signer::wait_for_verification;
+use crate::monitor::registration_mismatch::FieldDiff;
 use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{BeaconTimes, MaxSignableSlots};
-use crate::safety::registration_mismatch::FieldDiff;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::DutyPlan;
 

@@ -7,7 +7,7 @@ use types::{Address, Checkpoint, CommitteeIndex, Root};
 use vault::{AttestationRequest, LoadReason, SecretShare, WatermarkFloor};
 
 use super::*;
-use crate::safety::guards::monitor_tests::monitors;
+use crate::monitor::state::monitor_tests::monitors;
 use crate::safety::tests::lease::Group;
 use crate::safety::tests::log::Log;
 

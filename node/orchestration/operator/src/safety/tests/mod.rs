@@ -2,11 +2,8 @@
 //! `safety` alone.
 
 mod clocks;
-mod committees;
 mod detector;
 mod handovers;
-mod lag;
 pub(super) mod lease;
-pub(super) mod log;
-mod slowness;
-pub(super) mod watches;
+pub(crate) mod log;
+mod watches;

@@ -1,38 +1,19 @@
-//! What clears a validator under observation, and what counts in the watch of quorums and of results.
-
-use std::sync::Arc;
+//! What clears a validator under observation.
 
 use duty::collector::SignatureId;
 use duty::runner::{Signable, Submission};
-use duty::{CommitteeSubmission, FailureReason, SignedObject, SigningObject};
+use duty::{CommitteeSubmission, SignedObject, SigningObject};
 use types::beacon::AnyProposedBlock;
 use types::{
-    Address, BeaconRole, CommitteeId, DataVersion, Epoch, OperatorId, PresetName, PublicKeyBytes, Root,
-    SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
+    BeaconRole, DataVersion, Epoch, PresetName, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty,
+    ValidatorIndex,
 };
 
 use crate::safety::doppelganger::{DoppelgangerHandle, doppelganger_gated_role};
-use crate::safety::quorum_watch::QuorumMonitor;
-use crate::safety::results::{DutyFailure, OutcomeTracker};
-use crate::state::directory::{Committee, RegistrySnapshot};
 
 const BLOCK: &[u8] =
     include_bytes!("../../../../../rules/types/src/beacon/block/fixtures/capella_blinded.ssz");
 const OWN: ValidatorIndex = ValidatorIndex(7);
-/// That of [`RegistrySnapshot::with_fee_recipient`].
-pub(crate) const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
-
-/// Operator 1 of four, with one validator.
-pub(crate) fn directory() -> RegistrySnapshot {
-    let (members, keys) = ((1..=4).map(OperatorId).collect(), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
-    let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
-    let mut directory = RegistrySnapshot {
-        operator: Some(OperatorId(1)),
-        ..RegistrySnapshot::with_fee_recipient(Address::ZERO)
-    };
-    directory.committees.insert(COMMITTEE, Arc::new(committee));
-    directory
-}
 
 fn is_cleared(watch: &DoppelgangerHandle) -> bool {
     watch.lock().may_sign(OWN, Some(Epoch(11)), Epoch(11))
@@ -61,44 +42,4 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
     watch.record_block(&Submission::Block { id: slot, proposal, decided: Box::new(block) }, Epoch(11));
     assert!(is_cleared(&watch));
-}
-
-#[test]
-fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
-    let watch = QuorumMonitor::default();
-    (0..2).for_each(|_| watch.record_duty(COMMITTEE, Slot(10)));
-    assert!(watch.check_health(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
-}
-
-#[test]
-fn a_message_is_early_from_two_slots_ahead_on() {
-    let watch = QuorumMonitor::default();
-    watch.record_duty(COMMITTEE, Slot(10));
-    assert_eq!(
-        [11, 12].map(|slot| watch.is_new_future_slot(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
-        [false, true]
-    );
-}
-
-#[test]
-fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clock_is_behind() {
-    let (watch, others) = (QuorumMonitor::default(), [2, 3].map(OperatorId));
-    watch.record_duty(COMMITTEE, Slot(5));
-    watch.mark_seen(COMMITTEE, &others, Slot(5));
-    watch.record_duty(COMMITTEE, Slot(10));
-    others.into_iter().for_each(|operator| watch.record_future_slot(COMMITTEE, operator, Slot(17)));
-    assert_eq!(watch.peer_slot_if_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
-    assert_eq!(watch.peer_slot_if_ahead(&directory(), Slot(12), |_| false), None);
-}
-
-#[test]
-fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
-    let (watch, causes) =
-        (OutcomeTracker::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
-    for slot in [100, 101] {
-        causes
-            .into_iter()
-            .for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(DutyFailure::own_fault(cause))));
-    }
-    assert_eq!(watch.summarise(Slot(102), 32).reason, Some(causes[0]));
 }

@@ -67,7 +67,7 @@ fn paying(recipient: u8) -> RegistrySnapshot {
 /// Its execution client is behind.
 #[test]
 fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
-    let guards = SafetyState::default();
+    let guards = MonitorState::default();
     for recipient in [8, 9, 1] {
         guards.recipients.update(&paying(recipient), &[], Slot(1));
     }
@@ -84,7 +84,7 @@ fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
 /// The directory knows the owner, so an operator that has not read of the recipient is found out.
 #[test]
 fn an_operator_that_still_registers_the_owner_is_named() {
-    let (guards, root) = (SafetyState::default(), root_paying(2, registration()));
+    let (guards, root) = (MonitorState::default(), root_paying(2, registration()));
     guards.report_registration_mismatch(
         &rules(),
         &paying(1),
@@ -112,7 +112,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
     let owner = Address::repeat_byte(2);
     let theirs = ProposerPreferences { fee_recipient: owner, target_gas_limit: 60_000_000, ..ours };
     let domain = rules().beacon.domain(BeaconDomainType::ProposerPreferences, types::Epoch(15));
-    let (guards, root) = (SafetyState::default(), signing_root(theirs.tree_hash_root(), domain));
+    let (guards, root) = (MonitorState::default(), signing_root(theirs.tree_hash_root(), domain));
     guards.report_preferences_mismatch(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
     let [named] = guards.disagreements.all().try_into().unwrap();
     assert_eq!((named.difference.fee_recipient, named.difference.gas_limit), (Some(owner), Some(60_000_000)));
@@ -120,7 +120,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
 
 #[test]
 fn blocks_that_pay_a_stranger_are_counted() {
-    let guards = SafetyState::default();
+    let guards = MonitorState::default();
     (0..2).for_each(|slot| {
         guards.report_wrong_recipient(
             own(Address::ZERO).public_key,

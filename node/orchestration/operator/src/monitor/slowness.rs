@@ -8,8 +8,9 @@ use journal::{Party, Wait, Waited};
 use types::rules::{Timetable, whole_millis};
 use vault::{SigningIo, SigningIoTimer};
 
-use crate::safety::lag::CpuLag;
-use crate::safety::waits::CallTimer;
+use crate::clock::to_micros;
+use crate::monitor::lag::CpuLag;
+use crate::monitor::waits::CallTimer;
 
 /// A slow dependency that explains failed duties. It is a beacon node, the remote signer, the disk, etcd or
 /// the CPU.
@@ -111,11 +112,6 @@ impl SigningIoTimer for SigningIoTimers {
             SigningIo::Remote => self.remote_signer.start_call(),
         })
     }
-}
-
-/// Converts a duration to microseconds, saturating.
-pub(crate) fn to_micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

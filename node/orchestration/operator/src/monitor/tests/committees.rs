@@ -14,8 +14,8 @@ use validation::{Candidate, Context, Inbound, NoDuties, PeerKey, SeenState, Topi
 
 use super::watches::{COMMITTEE, directory};
 use crate::ledger::Ledger;
-use crate::safety::committee_watch::{CommitteeMonitor, HealthInputs};
-use crate::safety::quorum_watch::QuorumMonitor;
+use crate::monitor::committee_watch::{CommitteeMonitor, HealthInputs};
+use crate::monitor::quorum_watch::QuorumMonitor;
 use crate::schedule::plan::tests::chain;
 use crate::state::directory::{Committee, RegistrySnapshot};
 use crate::state::registry_view::GossipRegistryView;

@@ -13,8 +13,8 @@ use tokio::time::{Instant, sleep, timeout};
 use types::rules::{Timetable, whole_millis};
 
 use crate::ledger::journal_writer::JournalWriter;
+use crate::monitor::state::MonitorState;
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::guards::SafetyState;
 
 /// Number of CPU lag measurements that are averaged: four slots' worth.
 const SAMPLES: usize = 16;
@@ -53,7 +53,7 @@ impl CpuLag {
 
 /// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
 pub(crate) async fn monitor_cpu_lag(
-    guards: Arc<SafetyState>,
+    guards: Arc<MonitorState>,
     pool: CryptoPool,
     journal: JournalWriter,
     times: Timetable,

@@ -2,10 +2,10 @@
 //!
 //! * our clock ([`crate::safety::clock_offset`]) and the registry's age ([`crate::safety::freshness`]);
 //! * the state of our validators ([`crate::state::condition`]) and committees
-//!   ([`crate::safety::committee_watch`]).
+//!   ([`crate::monitor::committee_watch`]).
 //!
-//! [`SafetyState`] holds their results, and what duties report, such as operators that sign different builder
-//! registrations ([`crate::safety::registration_mismatch`]).
+//! [`MonitorState`] holds their results, and what duties report, such as operators that sign different builder
+//! registrations ([`crate::monitor::registration_mismatch`]).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -19,15 +19,15 @@ use types::{Address, BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 
 use crate::clock::SlotClock;
 use crate::ledger::Ledger;
+use crate::monitor::committee_watch::{CommitteeMonitor, HealthInputs};
+use crate::monitor::lag::CpuLag;
+use crate::monitor::quorum_watch::QuorumMonitor;
+use crate::monitor::recipients::FeeRecipientHistory;
+use crate::monitor::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
+use crate::monitor::results::OutcomeTracker;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
-use crate::safety::committee_watch::{CommitteeMonitor, HealthInputs};
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
-use crate::safety::lag::CpuLag;
-use crate::safety::quorum_watch::QuorumMonitor;
-use crate::safety::recipients::FeeRecipientHistory;
-use crate::safety::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
-use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, ConditionTracker};
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::recent_heads::RecentHeads;
@@ -36,7 +36,7 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// The shared state of the safety checks and health monitors: doppelganger protection, clock offset, CPU lag,
 /// committee health and recent duty outcomes.
 #[derive(Default)]
-pub(crate) struct SafetyState {
+pub(crate) struct MonitorState {
     pub watch: DoppelgangerHandle,
     pub disagreements: RegistrationMismatches,
     pub recipients: FeeRecipientHistory,
@@ -50,7 +50,7 @@ pub(crate) struct SafetyState {
     wrong_recipient_blocks: AtomicU64,
 }
 
-impl SafetyState {
+impl MonitorState {
     pub(crate) fn new(watch: DoppelgangerHandle) -> Self {
         Self { watch, ..Self::default() }
     }
@@ -160,7 +160,7 @@ pub(crate) struct SlotMonitors {
     pub beacon: BeaconNodes,
     pub statuses: ValidatorStatuses,
     pub directory: Arc<ArcSwap<RegistrySnapshot>>,
-    pub guards: Arc<SafetyState>,
+    pub guards: Arc<MonitorState>,
     pub freshness: RegistryFreshness,
     pub ledger: Arc<Ledger>,
     /// Returns the shares that were stopped by a failed write to the slashing protection database.
@@ -240,6 +240,6 @@ impl SlotMonitors {
 }
 
 #[cfg(test)]
-pub(super) mod monitor_tests;
+pub(crate) mod monitor_tests;
 #[cfg(test)]
 mod tests;

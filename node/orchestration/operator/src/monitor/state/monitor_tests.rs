@@ -14,19 +14,17 @@ use types::{Address, Epoch, ValidatorIndex};
 
 use super::*;
 use crate::clock::unix_millis;
+use crate::monitor::tests::watches::{COMMITTEE, directory};
 use crate::safety::clock_check::BeaconTimes;
 use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::tests::log::Log;
-use crate::safety::tests::watches::{COMMITTEE, directory};
 use crate::state::condition::ConditionCause;
 
 const HOUR: u64 = 3_600;
 const OWN: ValidatorIndex = ValidatorIndex(7);
 
 /// Our clock is in slot 100, and the beacon node is `behind` by so many slots.
-pub(in crate::safety) async fn monitors(
-    behind: u8,
-) -> (SlotMonitors, FakeNode, watch::Sender<RegistryStatus>) {
+pub(crate) async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Sender<RegistryStatus>) {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let (node, genesis) = (FakeNode::start().await, unix_millis() / 1_000 - 100 * HOUR);
     node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
@@ -53,7 +51,7 @@ pub(in crate::safety) async fn monitors(
         beacon,
         statuses,
         directory: Arc::new(ArcSwap::from_pointee(directory)),
-        guards: Arc::new(SafetyState::new(DoppelgangerHandle::new(true))),
+        guards: Arc::new(MonitorState::new(DoppelgangerHandle::new(true))),
         freshness,
         ledger: Arc::default(),
         stopped: Box::new(HashSet::new),

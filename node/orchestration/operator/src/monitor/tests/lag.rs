@@ -6,11 +6,11 @@ use std::time::Duration;
 use journal::DutyLog;
 use types::rules::Timetable;
 
-use super::log::Log;
 use crate::ledger::journal_writer::JournalWriter;
+use crate::monitor::lag::monitor_cpu_lag;
+use crate::monitor::state::MonitorState;
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::guards::SafetyState;
-use crate::safety::lag::monitor_cpu_lag;
+use crate::safety::tests::log::Log;
 
 #[tokio::test(start_paused = true)]
 async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is_told_once() {
@@ -20,7 +20,7 @@ async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is
         pool.duties.spawn(Priority::First, move || _ = stuck.wait());
     }
     let journal = JournalWriter::start(Arc::default(), DutyLog::open(folder.path()).unwrap());
-    let guards = Arc::new(SafetyState::default());
+    let guards = Arc::new(MonitorState::default());
     let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, Timetable::PUBLIC));
 
     // A sample takes a pause of 3 s, and the 4 s after which the job is given up.

@@ -4,8 +4,8 @@ use duty::FailureReason;
 use journal::{Party, Waited};
 use types::rules::Timetable;
 
-use crate::safety::lag::CpuLag;
-use crate::safety::slowness::SlowDependency;
+use crate::monitor::lag::CpuLag;
+use crate::monitor::slowness::SlowDependency;
 
 #[test]
 fn a_call_is_slow_only_beyond_a_twelfth_of_a_slot() {

@@ -15,7 +15,7 @@ use journal::Party;
 use parking_lot::Mutex;
 use types::{CommitteeId, OperatorId, Slot};
 
-use crate::safety::slowness::SlowDependency;
+use crate::monitor::slowness::SlowDependency;
 
 /// Number of slots with committee duties whose outcomes are kept.
 const KEPT_SLOTS: usize = 8;

@@ -1,5 +1,5 @@
 //! Evaluates the health of each of our committees once per slot, for the API and readiness.
-//! [`health::committee`] defines the states, and [`crate::safety::quorum_watch`] collects the evidence.
+//! [`health::committee`] defines the states, and [`crate::monitor::quorum_watch`] collects the evidence.
 //!
 //! **Bound**: one entry for each of our committees.
 
@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use types::{Address, CommitteeId, NetworkRules, Slot};
 
 use crate::ledger::Ledger;
-use crate::safety::quorum_watch::QuorumMonitor;
+use crate::monitor::quorum_watch::QuorumMonitor;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::validator_statuses::ValidatorStatuses;
 
