@@ -41,6 +41,9 @@
   "signer.socket" "config.signer.address" "p2p.key_file" "the volume" "standby.name" "the pod's name" }}
 {{- /* The node refuses an unknown setting too, but only once its working pod is gone. A checkout without links has no list. */}}
 {{- $known := .Files.Get "files/settings.txt" }}
+{{- $renamed := dict
+  "safety.second_copy" (dict "true" "detect_duplicate_instance: true" "false" "detect_duplicate_instance: false")
+  "safety.slashing_brake" (dict "true" "slashing_brake_release: manual" "false" "slashing_brake_release: automatic") }}
 {{- $texts := "(graffiti|digest|name|version|serve_last|acknowledged|address|address_ipv6|listen|listen_ipv6|_file|_dir|url|urls|sources|hosts|bootnodes|trusted_peers|auth_data|public_keys)" }}
 {{- range $section, $settings := omit $config "ca_file" }}
 {{- range $key, $value := $settings }}
@@ -49,7 +52,10 @@
 {{- $faults = append $faults (printf "config.%s cannot be set: %s takes its place" $setting .) }}
 {{- end }}
 {{- $json := toRawJson $value }}
-{{- if and (contains "* `data_dir`" $known) (ne $json "null") (not (contains (printf "* `%s`" $setting) $known)) }}
+{{- $line := dig $setting (toString $value | lower) "" $renamed }}
+{{- if $line }}
+{{- $faults = append $faults (printf "config.%s is not a known setting: write `%s` instead" $setting $line) }}
+{{- else if and (contains "* `data_dir`" $known) (ne $json "null") (not (contains (printf "* `%s`" $setting) $known)) }}
 {{- $faults = append $faults (printf "config.%s is not a known setting: see SETTINGS.md for its spelling and section" $setting) }}
 {{- end }}
 {{- if regexMatch (print $texts `":(\[("[^"]*",)*)?(true|false|-?[0-9])`) (toRawJson (dict $key $value)) }}

@@ -47,11 +47,11 @@ pub use ::rewards::{
     ValidatorRewards, ether,
 };
 pub use api_client::{
-    Audit, Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork,
-    Lag, Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge,
-    RegistryStatus, Relay, Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes,
-    Standby, StandbyMachine, Standing, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer,
-    Validator, Validators, ValidatorsStatus, WrongBlocks,
+    Audit, Balance, Basis, BeaconNode, BeaconStatus, BrakeRelease, Cause, Clock, Completeness, Disk,
+    Doppelganger, Fork, Lag, Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference,
+    RegistryAge, RegistryStatus, Relay, Results, Safety, Signer, SlashingBrake, Snapshot, Stake,
+    StakedValidator, Stakes, Standby, StandbyMachine, Standing, Status, StoppedOwner, SubnetProblem,
+    TroubledSubnet, TrustedPeer, Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
 pub use api_client::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use api_client::{Condition, Earned, Earnings, Inclusion};

@@ -24,14 +24,14 @@ pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
         let help = "Validators in the doppelganger check, which sign nothing slashable yet";
         gauge(registry, "validators_under_observation", help, count(doppelganger.under_observation));
     }
-    let help = "Owners whose attestations and blocks are stopped after a slashing";
+    let help = "Owners whose attestations and blocks are stopped after a slashing or a double vote";
     gauges(
         registry,
         "slashing_brake_engaged",
         help,
         by("owner", safety.brake.stopped.iter().map(|one| (&one.owner, 1))),
     );
-    let help = "Validators that a beacon node reports as slashed, without proof";
+    let help = "Validators whose slashing or double vote a beacon node reports, without proof";
     gauge(registry, "slashings_unconfirmed", help, count(safety.brake.unconfirmed.len()));
     let help = "Blocks from this node's beacon node whose fee recipient is not the owner's";
     gauge(registry, "blocks_with_other_fee_recipient", help, safety.blocks_with_other_fee_recipient);

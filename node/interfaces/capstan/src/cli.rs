@@ -95,7 +95,7 @@ pub enum Command {
     Reload(ReloadArgs),
     /// Stop a running node when no block proposal is due
     Drain(DrainArgs),
-    /// Let an owner's validators sign again after a slashing
+    /// Let an owner's validators sign again after a slashing or a double vote
     ReleaseBrake(ReleaseBrakeArgs),
     /// Back up a running or stopped node to one file
     Backup(BackupArgs),

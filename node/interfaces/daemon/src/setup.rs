@@ -77,12 +77,13 @@ impl Setup {
     /// Safety settings besides slashing protection.
     #[must_use]
     pub const fn safety(&self) -> operator::SafetyConfig {
-        let SafetySection { doppelganger, second_copy, registry_max_age_s, .. } = self.config.safety;
+        let SafetySection { doppelganger, detect_duplicate_instance, registry_max_age_s, .. } =
+            self.config.safety;
         let registry_max_age = match registry_max_age_s {
             Some(seconds) => Some(Duration::from_secs(seconds)),
             None => None,
         };
-        operator::SafetyConfig { doppelganger, second_copy, registry_max_age }
+        operator::SafetyConfig { doppelganger, detect_duplicate_instance, registry_max_age }
     }
 
     /// Block proposal settings.
@@ -141,7 +142,8 @@ impl Setup {
     #[must_use]
     pub fn stranger(&self, network: &network::NetworkConfig) -> Option<network::NetworkConfig> {
         let knows_somebody = !self.config.p2p.bootnodes.is_empty() || !self.rules.bootnodes.is_empty();
-        (self.config.safety.second_copy && knows_somebody).then(|| network.under_another_name(network.fork))
+        (self.config.safety.detect_duplicate_instance && knows_somebody)
+            .then(|| network.under_another_name(network.fork))
     }
 }
 

@@ -50,10 +50,11 @@ fn safety() -> Safety {
         blocks_with_other_fee_recipient: 5,
         wrong_blocks: vec![api::WrongBlocks { leader: 4, flaw: "unpaid".to_owned(), count: 2 }],
         brake: api::SlashingBrake {
-            is_on: true,
+            release: Some(api::BrakeRelease::Manual),
             stopped: vec![api::StoppedOwner {
                 owner: "0x0a".to_owned(),
                 slashed: vec!["0x07".to_owned()],
+                double_voted: vec!["0x09".to_owned()],
                 validators: 3,
                 until_epoch: None,
             }],

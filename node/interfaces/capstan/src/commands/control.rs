@@ -59,11 +59,12 @@ pub struct DrainArgs {
 /// `capstan release-brake`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-With safety.slashing_brake, a slashing stops the attestations and blocks of all validators of its
-owner on this node. Release them only when the owner has stopped whatever else signs with its keys.
-The slashings proven so far never engage the brake again; that of another validator does. Each
-operator releases its own brake. In a standby group, run this on the active machine.
-Without that setting a slashing only pauses them, and there is nothing to release.
+The slashing brake stops the attestations and blocks of all validators of an owner on this node.
+With safety.slashing_brake_release set to manual, it holds until you run this command. Do so only
+when the owner has stopped whatever else signs with its keys. The slashings and double votes so
+far never engage the brake again, but a later one does. Each operator releases its own brake. In a
+standby group, run this on the active machine.
+By default the brake ends by itself, and there is nothing to release.
 
 Example:
   capstan release-brake 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 --config capstan.toml
@@ -85,10 +86,14 @@ pub struct ReleaseBrakeArgs {
 pub fn release_brake(args: &ReleaseBrakeArgs, out: Output) -> anyhow::Result<()> {
     let request = Request::ReleaseBrake { owner: args.owner };
     let done: Released = Control::connect(&args.node.data_dir()?)?.ask(&request)?;
-    let (owner, slashings) = (done.owner, plural(done.slashed.len(), "slashing"));
+    let counts = [(done.slashed.len(), "slashing"), (done.double_voted.len(), "double vote")];
+    let offences =
+        counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| plural(count, noun));
+    let offences = offences.collect::<Vec<_>>().join(" and ");
+    let owner = done.owner;
     out.result(
         &done,
-        format_args!("released after {slashings}: this node signs for the owner {owner:#x} again"),
+        format_args!("released after {offences}: this node signs for the owner {owner:#x} again"),
     )
 }
 

@@ -333,6 +333,21 @@ fn a_backup_holds_no_secret_and_its_restore_says_what_to_put_back() {
 }
 
 #[test]
+fn a_backup_with_the_former_name_of_a_setting_is_restored_and_the_start_says_what_to_write() {
+    let old = place(nowhere());
+    let new = Place::new();
+    signed(&old.path("data"), 7, &[20]);
+    let config = fs::read_to_string(old.path("capstan.toml")).unwrap();
+    old.write("capstan.toml", &format!("{config}\n[safety]\nslashing_brake = true"), 0o600);
+    old.json(&["backup", "--config", "capstan.toml", "--out", "saved.tar"]);
+    new.json(&["restore", old.path("saved.tar").to_str().unwrap(), "--config", "capstan.toml"]);
+    assert_eq!(share(&new)["target"], 20);
+    let refused = new.run(&["run", "--config", "capstan.toml", "--check"]);
+    let line = r#"write `slashing_brake_release = "manual"` in [safety] instead"#;
+    assert!(refused.code == 2 && refused.stderr.contains(line), "{}", refused.stderr);
+}
+
+#[test]
 fn a_key_that_cannot_be_looked_up_is_not_left_out_of_a_backup() {
     let place = place(nowhere());
     signed(&place.path("data"), 7, &[20]);

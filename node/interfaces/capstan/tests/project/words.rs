@@ -12,9 +12,6 @@ const RETIRED: [(&str, &str); 3] = [
     ("the reference", "the Go node, or ssv-spec"),
 ];
 
-/// A setting that has a retired word in its name.
-const SETTING: &str = "second_copy";
-
 /// "Mark" is retired as a noun only, which it is after one of these words. The "s" is that of "share's".
 const BEFORE_A_NOUN: [&str; 10] = ["a", "the", "its", "their", "s", "of", "no", "share", "let", "struct"];
 
@@ -59,7 +56,7 @@ fn words(line: &str) -> String {
 }
 
 fn retired_word(line: &str) -> Option<String> {
-    let words = words(&line.replace(SETTING, ""));
+    let words = words(line);
     let is_noun = |before| ["mark", "marks"].iter().any(|mark| words.contains(&format!(" {before} {mark} ")));
     if BEFORE_A_NOUN.iter().any(is_noun) {
         return Some("for \"mark\", write watermark".to_owned());
@@ -89,6 +86,7 @@ fn retired_words_stay_out_of_comments_and_names() {
 fn retired_words_are_found_in_every_spelling_but_not_inside_others() {
     for line in [
         "struct SecondCopy;",
+        "if safety.second_copy {",
         "const VIEW_PATIENCE: u64 = 48;",
         "run(); // As in the reference.",
         "struct ShareMarks;",
@@ -96,13 +94,7 @@ fn retired_words_are_found_in_every_spelling_but_not_inside_others() {
     ] {
         assert!(retired_word(line).is_some(), "{line}");
     }
-    for line in [
-        "let watermarks = 1;",
-        "table(\"marks\")",
-        "if safety.second_copy {",
-        "state.mark_submitted(id)",
-        "/// Marks a duty.",
-    ] {
+    for line in ["let watermarks = 1;", "table(\"marks\")", "state.mark_submitted(id)", "/// Marks a duty."] {
         assert_eq!(retired_word(line), None, "{line}");
     }
 }

@@ -14,9 +14,11 @@ use strsim::levenshtein;
 use url::Url;
 
 use super::keys::{KEYS, Key, Kind, PREFIX};
+use super::layers::Purpose;
 use super::observer::Observed;
 use super::paths::{read_path, with_home};
 use super::problem::{Fault, Problem, port_hint, record_hint, url_hint};
+use super::renamed::Renamed;
 use super::signer::WITHOUT_KEY_FILE;
 use super::{go_node, spelling};
 
@@ -42,23 +44,27 @@ impl Row {
 type Values = Vec<(String, Value)>;
 
 /// Validates each value on its own, and resolves paths that are relative to the file. Returns the rows to
-/// display, and the values to deserialize. With `is_partial`, no key is required.
+/// display, and the values to deserialize. To locate a node, no key is required.
 ///
 /// # Errors
 /// Every problem.
 pub(super) fn check(
     merged: Value,
     base: &Path,
-    is_partial: bool,
+    purpose: Purpose,
 ) -> Result<(Vec<Row>, Values), Vec<Problem>> {
     let mut leaves = Vec::new();
     flatten(String::new(), merged, &mut leaves);
     leaves.sort_by(|a, b| a.0.cmp(&b.0));
     keep_higher_layer(&mut leaves, "network.name", "network.file");
+    if purpose != Purpose::Run {
+        // A backup, or the file of a node that has not been upgraded yet, must still lead to the node's data.
+        leaves.retain(|(path, _)| Renamed::find(path).is_none());
+    }
     let (mut rows, mut values, mut problems) = (Vec::new(), Vec::new(), Vec::new());
     for (path, value) in leaves.iter().filter(|(path, _)| Key::find(path).is_none()) {
-        let (path, source_name) = (path.clone(), source(value));
-        problems.push(Problem::UnknownKey { nearest: nearest_key(&path), path, source_name });
+        let advice = what_to_write(path, value);
+        problems.push(Problem::UnknownKey { path: path.clone(), source_name: source(value), advice });
     }
     let observes = |(path, value): &(String, Value)| {
         let is_empty =
@@ -67,7 +73,7 @@ pub(super) fn check(
     };
     let has_no_key = leaves.iter().any(|leaf| observes(leaf) || WITHOUT_KEY_FILE.contains(&leaf.0.as_str()));
     for key in KEYS {
-        let is_required = key.required && !is_partial;
+        let is_required = key.required && purpose != Purpose::Locate;
         let Some((_, value)) = leaves.iter().find(|(path, _)| path == key.path) else {
             let is_needed = is_required && !(has_no_key && key.path == "operator.key_file");
             problems.extend(is_needed.then_some(Problem::Missing(key)));
@@ -318,6 +324,18 @@ fn show_url(text: &str, schemes: &[&str]) -> Option<String> {
     url.host_str().filter(|host| !host.is_empty() && schemes.contains(&url.scheme()))?;
     let rest = if matches!(url.path(), "" | "/") && url.query().is_none() { "" } else { "/..." };
     Some(format!("{}{rest}", common::SafeUrl::from(url)))
+}
+
+/// What to write in place of an unknown setting, if that can be told.
+fn what_to_write(path: &str, value: &Value) -> Option<String> {
+    let suggest = |key: &str| format!("did you mean {key}?");
+    let Some(renamed) = Renamed::find(path) else { return nearest_key(path).map(suggest) };
+    let line = if layer(value) == Layer::Environment {
+        renamed.advice_for_variable(value)
+    } else {
+        renamed.advice_for_file(value)
+    };
+    Some(line.unwrap_or_else(|| suggest(renamed.path)))
 }
 
 /// The key that was probably meant.

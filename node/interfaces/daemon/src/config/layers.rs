@@ -116,7 +116,7 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
 }
 
 /// Loads the settings for work on a node's data, such as a restore. That does not depend on whether a node
-/// would start with the builders' entries, which a backup may hold in any form.
+/// would start with the builders' entries or with renamed settings, which a backup may hold in any form.
 ///
 /// # Errors
 /// As [`load`].
@@ -135,7 +135,7 @@ pub fn load_partial(layers: &Layers) -> anyhow::Result<Loaded> {
 
 /// What settings are loaded for, which decides how much is checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+pub(super) enum Purpose {
     Locate,
     Data,
     Run,
@@ -153,7 +153,7 @@ fn merge(layers: &Layers, purpose: Purpose) -> anyhow::Result<Loaded> {
     let merged = builder.build().map_err(|error| read_error(&error))?;
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
     let refused = |problems: Vec<Problem>| refused(&problems, layers);
-    let (mut rows, values) = effective::check(merged.cache, &base, is_partial).map_err(refused)?;
+    let (mut rows, values) = effective::check(merged.cache, &base, purpose).map_err(refused)?;
     let merged = config::Config::builder()
         .add_source(ValueLayer(values))
         .build()

@@ -21,6 +21,7 @@ mod p2p;
 mod paths;
 mod problem;
 mod relations;
+mod renamed;
 mod signer;
 pub(crate) mod spelling;
 mod standby;
@@ -29,6 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
+use api::BrakeRelease;
 use network::{Host, TrustedPeer};
 use serde::Deserialize;
 use types::{Address, CommitteeId};
@@ -230,10 +232,10 @@ pub struct SafetySection {
     /// committee is seen active. New validators are always checked.
     pub doppelganger: bool,
     /// Exit with code 3 on detecting a duplicate instance of this operator.
-    pub second_copy: bool,
-    /// After a slashing, stop the owner's validators until `capstan release-brake`. Otherwise they pause for
-    /// two epochs, and the silent ones resume by themselves.
-    pub slashing_brake: bool,
+    pub detect_duplicate_instance: bool,
+    /// How the slashing brake ends; it engages with either value. `automatic`: the owner's validators pause
+    /// for two epochs, and the silent ones resume. `manual`: they stop until `capstan release-brake`.
+    pub slashing_brake_release: BrakeRelease,
     /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,
     /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at

@@ -9,8 +9,8 @@ use super::spelling;
 /// A configuration error.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(super) enum Problem {
-    #[error("{} ({source_name}) is not a known setting{}", plain(.path), .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
-    UnknownKey { path: String, source_name: String, nearest: Option<&'static str> },
+    #[error("{} ({source_name}) is not a known setting{}", plain(.path), .advice.as_ref().map(|advice| format!("; {advice}")).unwrap_or_default())]
+    UnknownKey { path: String, source_name: String, advice: Option<String> },
     #[error("{} is required: set it in the config file, or with {}", .0.path, .0.variable())]
     Missing(&'static Key),
     #[error("{key} ({source_name}) {fault}")]

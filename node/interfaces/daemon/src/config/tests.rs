@@ -6,6 +6,7 @@ use super::*;
 mod builders;
 mod other_habits;
 mod p2p;
+mod renamed;
 
 const FILE: &str = r#"
 data_dir = "data"
@@ -90,17 +91,17 @@ fn the_protections_are_switched_by_true_and_false() {
         layers.environment = variables;
         load(&layers).map(|loaded| loaded.config.safety)
     };
-    let section = |doppelganger, second_copy| SafetySection {
+    let section = |doppelganger, detect_duplicate_instance| SafetySection {
         doppelganger,
-        second_copy,
-        slashing_brake: false,
+        detect_duplicate_instance,
+        slashing_brake_release: BrakeRelease::Automatic,
         registry_max_age_s: None,
         fast_arithmetic: false,
     };
     assert_eq!(safety("", vec![]).unwrap(), section(false, true));
     assert_eq!(safety("doppelganger = true", vec![]).unwrap(), section(true, true));
-    let off = vec![variable("CAPSTAN__SAFETY__SECOND_COPY", "false")];
-    assert_eq!(safety("second_copy = true", off).unwrap(), section(false, false));
+    let off = vec![variable("CAPSTAN__SAFETY__DETECT_DUPLICATE_INSTANCE", "false")];
+    assert_eq!(safety("detect_duplicate_instance = true", off).unwrap(), section(false, false));
     assert!(safety("fast_arithmetic = true", vec![]).unwrap().fast_arithmetic);
     let age = |text| safety(text, vec![]).map(|safety| safety.registry_max_age_s);
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use api::BrakeRelease;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use beacon::BeaconNodes;
 use common::files;
@@ -86,7 +87,9 @@ pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> 
         known: ArcSwapOption::empty(),
         overview: Arc::default(),
         standby,
-        slashings: Arc::new(Slashings::new(config.safety.slashing_brake && signs)),
+        slashings: Arc::new(Slashings::new(
+            signs && config.safety.slashing_brake_release == BrakeRelease::Manual,
+        )),
         lost_at_finality: 0.into(),
         acknowledged: Arc::new(ArcSwap::from_pointee(config.committees.acknowledged())),
         owner_rules: config.proposals.by_owner().into(),

@@ -146,12 +146,22 @@ impl Safety {
 /// The slashing brake.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlashingBrake {
-    /// Whether a new brake holds until it is released (`safety.slashing_brake`). Otherwise it ends by itself.
-    pub is_on: bool,
+    /// How a new brake ends (`safety.slashing_brake_release`); null if the node is too old to say.
+    pub release: Option<BrakeRelease>,
     /// The owners for whom this node signs no attestations or blocks.
     pub stopped: Vec<StoppedOwner>,
-    /// Validators that a beacon node reports as slashed, without proof. They engage no brake.
+    /// Validators whose slashing or double vote a beacon node reports, without proof. They engage no brake.
     pub unconfirmed: Vec<String>,
+}
+
+/// How the slashing brake ends: `automatic` after a pause, or `manual` by `capstan release-brake`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum BrakeRelease {
+    /// The owner's validators pause for two epochs, and the silent ones resume by themselves.
+    Automatic,
+    /// The owner's validators stop until `capstan release-brake`.
+    Manual,
 }
 
 /// An owner whose brake is engaged.
@@ -161,6 +171,9 @@ pub struct StoppedOwner {
     pub owner: String,
     /// The public keys of the validators whose slashing engaged the brake.
     pub slashed: Vec<String>,
+    /// The public keys of the validators whose double vote engaged the brake. They were not slashed.
+    #[serde(default)]
+    pub double_voted: Vec<String>,
     /// How many validators the owner has on this node.
     pub validators: usize,
     /// The epoch in which the silent ones resume; null if the brake holds until `capstan release-brake`.

@@ -17,7 +17,7 @@ use super::*;
 const NEIGHBOUR: Address = address!("0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC");
 
 /// The node is operator 6. Validators 0 and 1 are the owner's, and 2 is the neighbour's, in one committee.
-fn register(chain: &Chain, node: &Node) {
+pub(super) fn register(chain: &Chain, node: &Node) {
     let show = ["operator", "key", "show", "--key", "operator.json", "--password-file", "operator.pass"];
     let text = node.place.json(&show)["public_key"].as_str().unwrap().to_owned();
     chain.administer(&call::operator::register(&text, U256::from(FEE), false).calldata);
@@ -53,7 +53,7 @@ fn double_block(beacon: &BeaconChain, proposer: u64, by: u64) -> String {
             state_root,
             body_root,
         };
-        let root = vault::Message::Block(message).signing_root(&rules);
+        let root = types::Signable::Block(message).signing_root(message.slot, &rules);
         json!({ "message": message, "signature": crypto::bls::sign(&secret(by), root) })
     });
     format!(
@@ -74,15 +74,16 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
     node.beacon = vec![honest.url().to_owned(), liar.url().to_owned()];
     // Kills the node if it runs, and waits until it knows its validators and listens for slashings.
-    let restart = |node: &mut Node, is_on: bool| {
+    let restart = |node: &mut Node, release: &str| {
         node.process = None;
         let streams = |beacon: &BeaconChain| {
             beacon.node.seen(PATH_EVENTS).iter().filter(|seen| seen.query.contains("slashing")).count()
         };
         let before = [&honest, &liar].map(streams);
-        node.start(&chain.url, &format!("[safety]\nslashing_brake = {is_on}\n"));
+        node.start(&chain.url, &format!("[safety]\nslashing_brake_release = '{release}'\n"));
         node.until("/v1/status", |status| {
             status["validators"]["by_state"]["ready"] == 3
+                && status["safety"]["brake"]["release"] == release
                 && streams(&honest) > before[0]
                 && streams(&liar) > before[1]
         })
@@ -101,7 +102,7 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
         |node: &Node, words: &[&str]| node.place.run(&[words, &["--config", "capstan.toml"]].concat());
     let (owner, slashing) = (format!("{OWNER:#x}"), double_block(&honest, 0, 0));
 
-    restart(&mut node, true);
+    restart(&mut node, "manual");
     let status = tell(&node, &liar, &double_block(&liar, 2, 0), "forged slashing ignored");
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (json!([]), &json!(0)));
 
@@ -127,7 +128,7 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     let without_beacon = command(&node, &["run", "--check", "--beacon-url", crate::support::nowhere()]);
     has(without_beacon.stdout, "2 would not: the slashing brake");
 
-    assert_eq!(stopped(&restart(&mut node, false)), engaged, "the setting releases nothing");
+    assert_eq!(stopped(&restart(&mut node, "automatic")), engaged, "the setting releases nothing");
     assert_eq!(command(&node, &["release-brake", &NEIGHBOUR.to_string()]).code, 1);
     let released = command(&node, &["release-brake", &owner]);
     assert_eq!(released.code, 0, "{}", released.stderr);
@@ -135,7 +136,7 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
         page["events"][0]["data"]["owner"] == owner
     });
 
-    restart(&mut node, true);
+    restart(&mut node, "manual");
     assert_eq!(stopped(&tell(&node, &honest, &slashing, "slashing proven")), json!([]));
 }
 
