@@ -16,6 +16,8 @@ const WHAT: &str = "shares";
 const ADVICE: &str = "if another node signs for this operator now, keep it running until this is fixed: see CHECKPOINTS.md in the manual";
 const AFTER_READING: &str =
     "from the epoch after the contract is read, which takes minutes on a public network";
+/// A share that is new to the database signs once its committee is heard, or its validator was silent.
+const IF_NEEDED: &str = "; up to two epochs later in a committee that has no quorum without this operator";
 const BRAKED: &str = "the slashing brake holds until `capstan release-brake`";
 const DOPPELGANGER: &str = "; safety.doppelganger adds two epochs unless their committees are heard";
 
@@ -62,7 +64,7 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
         return unregistered();
     }
     let minutes = rehearsal.wait.as_secs().div_ceil(60);
-    let when = format!("within {} after the checkpoint is loaded", plural(minutes, "minute"));
+    let when = format!("within {} after the checkpoint is loaded{IF_NEEDED}", plural(minutes, "minute"));
     let faults: Vec<_> = not_signing.iter().map(|(_, fault)| fault.to_string()).collect();
     let mut detail = describe_counts(signing.len(), &when, &faults, config);
     let trusted = signing.len().saturating_sub(*proven);
@@ -138,7 +140,7 @@ pub(super) fn of_contract(terms: &Lookup, config: &NodeConfig) -> Finding {
 
 /// Reports shares read from logs, which need no proof.
 pub(crate) fn of_logs(count: usize, config: &NodeConfig) -> Finding {
-    Grade::Ok.of(WHAT, describe_counts(count, AFTER_READING, &[], config), "")
+    Grade::Ok.of(WHAT, describe_counts(count, &format!("{AFTER_READING}{IF_NEEDED}"), &[], config), "")
 }
 
 fn unregistered() -> Finding {
