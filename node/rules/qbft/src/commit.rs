@@ -112,7 +112,8 @@ fn aggregate_commits(
         pairs.extend(signed.operator_ids.iter().copied().zip(signed.signatures.iter().cloned()));
     }
     pairs.sort_by_key(|(operator, _)| *operator);
-    let (operators, signatures): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
+    let operators: Vec<_> = pairs.iter().map(|(operator, _)| *operator).collect();
+    let signatures: Vec<_> = pairs.into_iter().map(|(_, signature)| signature).collect();
     Ok(SignedSsvMessage {
         signatures: signatures.try_into().map_err(|_| Refusal::TooLarge)?,
         operator_ids: operators.try_into().map_err(|_| Refusal::TooLarge)?,

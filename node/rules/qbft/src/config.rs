@@ -68,7 +68,7 @@ pub struct Config {
     /// The operators of the committee.
     pub committee: Committee,
     /// Selects the leader of each round.
-    pub leader: Arc<dyn LeaderSelector>,
+    pub leader_selector: Arc<dyn LeaderSelector>,
     /// Verifies the RSA signatures in justifications and decided messages.
     pub verifier: Arc<dyn SignatureVerifier>,
     /// The round at which a QBFT instance gives up; see [`types::rules::RoundTimeouts::cutoff_round`].

@@ -223,7 +223,7 @@ impl Instance {
 
     /// Returns the operator who proposes in `round` of this instance.
     pub(crate) fn leader(&self, round: Round) -> OperatorId {
-        self.config.leader.leader(self.state.height, round)
+        self.config.leader_selector.leader(self.state.height, round)
     }
 
     /// Returns `true` if this operator is the leader of the round.

@@ -50,7 +50,8 @@ mod tests {
         let leader = |boole_from, height, round| {
             RoundRobin::new(committee(), boole_from).leader(Slot(height), Round(round)).get()
         };
-        let (alan, boole) = (None, Some(Slot(0)));
+        let alan = None;
+        let boole = Some(Slot(0));
         assert_eq!([leader(alan, 12, 1), leader(boole, 12, 1)], [1, 1]);
         assert_eq!([leader(alan, 44, 1), leader(boole, 44, 1)], [1, 2]);
         assert_eq!([leader(alan, 44, 2), leader(boole, 44, 2)], [2, 3]);

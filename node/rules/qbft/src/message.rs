@@ -106,7 +106,8 @@ impl ProcessingMessage {
     pub fn validate(&self) -> Result<(), RefusalCode> {
         self.signed.validate()?;
         self.qbft.validate()?;
-        if self.qbft.message_id() != Some(self.signed.ssv_message.msg_id) {
+        let is_same_id_inside = self.qbft.message_id() == Some(self.signed.ssv_message.msg_id);
+        if !is_same_id_inside {
             return Err(RefusalCode::MessageIdentifierInvalid);
         }
         Ok(())

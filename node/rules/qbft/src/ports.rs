@@ -42,13 +42,13 @@ impl fmt::Debug for dyn ValueCheck {
 
 impl fmt::Debug for dyn SignatureVerifier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("VerifySigner")
+        f.write_str("SignatureVerifier")
     }
 }
 
 impl fmt::Debug for dyn LeaderSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Leader")
+        f.write_str("LeaderSelector")
     }
 }
 

@@ -145,24 +145,16 @@ impl Instance {
     fn find_value_to_propose(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
-        if !may_propose
-            || !self.is_leader(round)
-            || self.leader_status == Some(LeaderProposalStatus::Proposed(round))
-            || !self.has_round_change_quorum(round)
-        {
+        let has_proposed = self.leader_status == Some(LeaderProposalStatus::Proposed(round));
+        if !may_propose || !self.is_leader(round) || has_proposed || !self.has_round_change_quorum(round) {
             return None;
         }
         let all = self.state.round_changes.round_messages(round);
         let with_all = all.iter().find_map(|message| self.build_proposal_candidate(message, all.to_vec()));
         with_all.or_else(|| {
-            let mut latest: Vec<_> = all.iter().collect();
-            latest.sort_by_key(|message| Reverse(message.prepared_round()));
-            latest.into_iter().find_map(|message| {
-                let agrees = |other: &&Arc<ProcessingMessage>| {
-                    other.prepared_round().is_none()
-                        || (message.prepared_round().is_some() && other.root() == message.root())
-                };
-                self.build_proposal_candidate(message, all.iter().filter(agrees).cloned().collect())
+            highest_prepared_first(all).into_iter().find_map(|message| {
+                let agreeing = all.iter().filter(|other| agrees_with(other, message));
+                self.build_proposal_candidate(message, agreeing.cloned().collect())
             })
         })
     }
@@ -207,4 +199,17 @@ impl Instance {
         let round_change = self.create_round_change(round)?;
         self.broadcast(round_change, effects)
     }
+}
+
+/// Sorts round changes by their prepared round, the highest first. Those that have prepared nothing come
+/// last, and equal ones keep their order.
+fn highest_prepared_first(round_changes: &[Arc<ProcessingMessage>]) -> Vec<&ProcessingMessage> {
+    let mut sorted: Vec<&ProcessingMessage> = round_changes.iter().map(Arc::as_ref).collect();
+    sorted.sort_by_key(|message| Reverse(message.prepared_round().unwrap_or(Round::NONE)));
+    sorted
+}
+
+/// Returns `true` if the round change `other` has prepared nothing, or the value that `chosen` has prepared.
+fn agrees_with(other: &ProcessingMessage, chosen: &ProcessingMessage) -> bool {
+    other.prepared_round().is_none() || (chosen.prepared_round().is_some() && other.root() == chosen.root())
 }

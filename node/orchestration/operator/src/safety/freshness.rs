@@ -37,16 +37,16 @@ use crate::state::fee_recipients::ProposalRecipients;
 const MIN_MARGIN_SLOTS: u64 = 3;
 
 /// Returns the slot of the newest block that a beacon node knows.
-type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
+type HeadSlotSource = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
 
 /// Checks whether our copy of the SSV registry is fresh enough to allow signing attestations and blocks. With
 /// a stale copy, we could keep signing for a validator that has moved to other operators.
 #[derive(Clone)]
 pub struct RegistryFreshness {
     clock: Arc<SlotClock>,
-    registry: watch::Receiver<RegistryStatus>,
+    registry_status: watch::Receiver<RegistryStatus>,
     limit: Duration,
-    newest_block: NewestBlock,
+    head_slot_source: HeadSlotSource,
 }
 
 impl RegistryFreshness {
@@ -55,58 +55,56 @@ impl RegistryFreshness {
     #[must_use]
     pub fn new(
         clock: Arc<SlotClock>,
-        registry: watch::Receiver<RegistryStatus>,
+        registry_status: watch::Receiver<RegistryStatus>,
         limit: Option<Duration>,
     ) -> Self {
         let network = &clock.rules().network;
         let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
-        Self { registry, limit: limit.unwrap_or(epoch), clock, newest_block: Arc::new(|| None) }
+        Self { registry_status, limit: limit.unwrap_or(epoch), clock, head_slot_source: Arc::new(|| None) }
     }
 
     /// Sets the function that returns the slot of the beacon nodes' newest block. It is used only in
     /// diagnostics: if the registry gets no new blocks, it shows whether our execution client has stalled or
     /// no blocks are being proposed.
     #[must_use]
-    pub fn with_head_slot_source(
-        self,
-        newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static,
-    ) -> Self {
-        Self { newest_block: Arc::new(newest_block), ..self }
+    pub fn with_head_slot_source(self, source: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
+        Self { head_slot_source: Arc::new(source), ..self }
     }
 
     /// Returns `true` if our copy of the registry is fresh enough for all our validators to sign attestations
     /// and blocks in `slot`.
     #[must_use]
     pub fn is_fresh_at(&self, slot: Slot) -> bool {
-        self.freshness_window(&self.registry.borrow(), |tip| tip.leaving.is_empty()).is_fresh_at(slot)
+        let status = self.registry_status.borrow();
+        self.freshness_window(&status, |tip| tip.leaving.is_empty()).is_fresh_at(slot)
     }
 
     /// Returns `true` if our copy of the registry is fresh enough to sign this validator's attestation or
     /// block in `slot`.
     #[must_use]
     pub fn is_fresh_for_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
-        self.freshness_window(&self.registry.borrow(), |tip| !tip.leaving.contains(validator))
-            .is_fresh_at(slot)
+        let status = self.registry_status.borrow();
+        self.freshness_window(&status, |tip| !tip.leaving.contains(validator)).is_fresh_at(slot)
     }
 
     /// Creates the check that delays signing for validators that moved here from other operators (handovers),
     /// so that the old and new committees never sign at the same time. It is disabled if the administrator
     /// has accepted that risk by setting the registry's age limit above one epoch.
     pub(crate) fn handover_tracker(&self) -> HandoverTracker {
-        let epoch = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
-        let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
-        HandoverTracker::new(Arc::clone(&self.clock), registry)
+        let epoch_secs = self.slots_to_secs(self.clock.rules().network.slots_per_epoch());
+        let registry_status = (self.limit.as_secs() <= epoch_secs).then(|| self.registry_status.clone());
+        HandoverTracker::new(Arc::clone(&self.clock), registry_status)
     }
 
     /// Returns the lookup of whom proposals must pay.
     pub(crate) fn proposal_recipients(&self) -> ProposalRecipients {
-        ProposalRecipients { clock: Arc::clone(&self.clock), registry: self.registry.clone() }
+        ProposalRecipients { clock: Arc::clone(&self.clock), registry: self.registry_status.clone() }
     }
 
     /// Returns a lookup of the epoch in which a validator that moved here was removed from its former
     /// operators.
     pub(crate) fn removal_epochs(&self) -> impl Fn(&PublicKeyBytes) -> Option<types::Epoch> {
-        let moves = Arc::clone(&self.registry.borrow().moves);
+        let moves = Arc::clone(&self.registry_status.borrow().moves);
         move |validator| self.clock.rules().epoch_at(moves.get(validator)?.removed_time.saturating_mul(1_000))
     }
 
@@ -120,13 +118,13 @@ impl RegistryFreshness {
 
     /// Returns the timestamp (Unix seconds) of the last execution block that the registry has applied.
     pub(crate) fn applied_block_time(&self) -> Option<u64> {
-        self.registry.borrow().block_time
+        self.registry_status.borrow().block_time
     }
 
     /// Returns the fee recipient changes, as (owner, fee recipient), in execution blocks that the registry
     /// has read but not applied yet.
     pub(crate) fn pending_fee_recipients(&self) -> Vec<(Address, Address)> {
-        self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
+        self.registry_status.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
     /// Returns how old our copy of the registry is: the time from the last execution block read to the start
@@ -139,9 +137,9 @@ impl RegistryFreshness {
     /// Returns the registry's age at the start of `slot`, and what its sync is waiting for (such as the
     /// execution client).
     fn age_at_slot(&self, slot: Slot) -> RegistryAge {
-        let status = self.registry.borrow().clone();
-        let coverage = self.freshness_window(&status, |_| true);
-        RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
+        let status = self.registry_status.borrow().clone();
+        let window = self.freshness_window(&status, |_| true);
+        RegistryAge { awaited: self.awaited(&status, window.read), ..window.age_at(slot) }
     }
 
     /// Returns the time span in which our copy of the registry is fresh enough to allow signing, measured
@@ -154,10 +152,8 @@ impl RegistryFreshness {
     ) -> FreshnessWindow<'_> {
         let limit = self.limit.as_secs();
         let by_cursor = FreshnessWindow { clock: &self.clock, read: status.block_time, limit };
-        let (Some(cursor), Some(tip)) = (status.block_time, status.tip.as_deref().filter(|tip| counts(tip)))
-        else {
-            return by_cursor;
-        };
+        let Some(cursor) = status.block_time else { return by_cursor };
+        let Some(tip) = status.tip.as_deref().filter(|tip| counts(tip)) else { return by_cursor };
         let read = cursor.max(tip.block_time);
         let until = cursor.saturating_add(limit).max(self.fresh_until_secs(tip.block_time));
         match until.checked_sub(read) {
@@ -182,36 +178,33 @@ impl RegistryFreshness {
     }
 
     /// Returns what keeps the registry from being up to date, such as the execution client or storage, for
-    /// diagnostics.
-    fn sync_blocker(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
+    /// diagnostics. `read` is the timestamp of the last execution block that it has read.
+    fn awaited(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
+        match &status.problem {
+            Some(Problem::Internal { .. }) => return Awaited::Storage,
+            Some(
+                Problem::Unreachable { .. }
+                | Problem::ClientSyncing { .. }
+                | Problem::ClientBehind { .. }
+                | Problem::Inconsistent { .. }
+                | Problem::NotUsable { .. }
+                | Problem::Checkpoint { .. },
+            ) => return Awaited::Client,
+            Some(Problem::Starting | Problem::Syncing | Problem::FromSnapshot) => return Awaited::History,
+            Some(Problem::HeadStale { .. }) | None => {}
+        }
+        let Some(read) = read else { return Awaited::History };
         let distance = self.clock.rules().network.follow_distance;
-        match (&status.problem, read) {
-            (Some(Problem::Internal { .. }), _) => Awaited::Storage,
-            (
-                Some(
-                    Problem::Unreachable { .. }
-                    | Problem::ClientSyncing { .. }
-                    | Problem::ClientBehind { .. }
-                    | Problem::Inconsistent { .. }
-                    | Problem::NotUsable { .. }
-                    | Problem::Checkpoint { .. },
-                ),
-                _,
-            ) => Awaited::Client,
-            (Some(Problem::Starting | Problem::Syncing | Problem::FromSnapshot), _) | (_, None) => {
-                Awaited::History
-            }
-            _ if self.slots_to_secs(distance.saturating_add(MIN_MARGIN_SLOTS)) > self.limit.as_secs() => {
-                Awaited::Settings
-            }
-            _ if status.tip_block.or(status.block.map(|block| block.number)) < status.head_block => {
-                Awaited::Tip
-            }
-            (None | Some(Problem::HeadStale { .. }), Some(read)) => match (self.newest_block)() {
-                Some(newest) if newest > self.slot_at(read) => Awaited::StalledClient,
-                Some(_) => Awaited::Block,
-                None => Awaited::BlockOrClient,
-            },
+        if self.slots_to_secs(distance.saturating_add(MIN_MARGIN_SLOTS)) > self.limit.as_secs() {
+            return Awaited::Settings;
+        }
+        if has_unread_blocks(status) {
+            return Awaited::Tip;
+        }
+        match (self.head_slot_source)() {
+            Some(head_slot) if head_slot > self.slot_at(read) => Awaited::StalledClient,
+            Some(_) => Awaited::Block,
+            None => Awaited::BlockOrClient,
         }
     }
 
@@ -224,6 +217,12 @@ impl RegistryFreshness {
     fn slots_to_secs(&self, slots: u64) -> u64 {
         slots.saturating_mul(self.clock.rules().network.slot_millis()).div_ceil(1_000)
     }
+}
+
+/// Returns `true` if the execution client has named a head that the registry has not read yet.
+fn has_unread_blocks(status: &RegistryStatus) -> bool {
+    let last_read = status.tip_block.or(status.block.map(|block| block.number));
+    status.head_block.is_some_and(|head| last_read.is_none_or(|last_read| last_read < head))
 }
 
 /// Returns the start of `slot` in Unix seconds, rounded up so that the registry's age is never

@@ -81,32 +81,54 @@ impl Handover {
         newest: BlockPosition,
     ) -> bool {
         let epoch = network.epoch_of(slot);
-        let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
-            let (slots, empty) = self.count_empty_slots(network, slot, newest);
-            let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
-            // Too many empty slots suggest a chain split. Up to `FREE_EMPTY_SLOTS` of them do not restart the
-            // waiting period, but signing is still postponed while their proportion is above the limit.
-            // Testnets with short epochs are exempt, because there a single empty slot could exceed the
-            // limit.
-            let one_in = network.slots_per_empty();
-            let is_in_doubt = empty > slots / one_in && network.slots_per_epoch() > one_in;
-            (empty <= FREE_EMPTY_SLOTS.max(slots / one_in) && is_recent, is_in_doubt)
-        } else {
-            (source.is_none_or(|source| source > self.removed), false)
-        };
-        if !is_only_branch {
-            // The beacon chain may have split, so restart the moved validator's two-epoch waiting period.
-            // Count it from the current epoch, but at most from one epoch after the newest block, so that a
-            // fast clock does not prolong the wait.
-            let now = epoch.min(network.epoch_of(newest.slot).next());
-            self.from = self.from.max(now.saturating_add(2));
+        match self.judge_branch(network, slot, source, newest) {
+            Branch::Only => epoch >= self.from,
+            Branch::InDoubt => false,
+            Branch::MayHaveRival => {
+                // Restart the moved validator's two-epoch waiting period. Count it from the current epoch,
+                // but at most from one epoch after the newest block, so that a fast clock does not prolong
+                // the wait.
+                let now = epoch.min(network.epoch_of(newest.slot).next());
+                self.from = self.from.max(now.saturating_add(2));
+                false
+            }
         }
-        is_only_branch && !is_in_doubt && epoch >= self.from
     }
 
-    /// Counts the empty slots in a sliding window of recent slots. Advances the window, and returns (its
-    /// length in slots, the number of empty slots).
-    fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockPosition) -> (u64, u64) {
+    /// Looks for signs of another branch: empty slots, and a `source` that lags.
+    fn judge_branch(
+        &mut self,
+        network: &NetworkRules,
+        slot: Slot,
+        source: Option<Epoch>,
+        newest: BlockPosition,
+    ) -> Branch {
+        let epoch = network.epoch_of(slot);
+        if epoch >= self.removed.saturating_add(WATCHED_EPOCHS) {
+            let is_after_removal = source.is_none_or(|source| source > self.removed);
+            return if is_after_removal { Branch::Only } else { Branch::MayHaveRival };
+        }
+        let start = self.advance_window(newest);
+        // Slots after the newest block that we have read also count as empty. The most recent ones (within
+        // the execution follow distance) are left out, because they may have blocks that we have not read
+        // yet.
+        let end = newest.slot.max(slot.saturating_sub(network.follow_distance.saturating_add(1)));
+        let slots = end.get().saturating_sub(start.slot.get());
+        let blocks = newest.number.saturating_sub(start.number);
+        let empty = slots.saturating_sub(blocks);
+        let one_in = network.slots_per_empty();
+        let has_few_empty_slots = empty <= FREE_EMPTY_SLOTS.max(slots / one_in);
+        let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
+        if !has_few_empty_slots || !is_recent {
+            return Branch::MayHaveRival;
+        }
+        // Testnets with short epochs are exempt, because there a single empty slot could exceed the limit.
+        let is_in_doubt = empty > slots / one_in && network.slots_per_epoch() > one_in;
+        if is_in_doubt { Branch::InDoubt } else { Branch::Only }
+    }
+
+    /// Advances the sliding window in which empty slots are counted, and returns the block at its start.
+    fn advance_window(&mut self, newest: BlockPosition) -> BlockPosition {
         let lies_back = |block: &BlockPosition, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
             self.starts.push_back(newest);
@@ -114,14 +136,19 @@ impl Handover {
         while self.starts.get(1).is_some_and(|second| lies_back(second, COUNTED_SLOTS)) {
             self.starts.pop_front();
         }
-        let start = self.starts.front().unwrap_or(&newest);
-        // Slots after the newest block that we have read also count as empty. The most recent ones (within
-        // the execution follow distance) are left out, because they may have blocks that we have not read
-        // yet.
-        let end = newest.slot.max(slot.saturating_sub(network.follow_distance.saturating_add(1)));
-        let slots = end.get().saturating_sub(start.slot.get());
-        (slots, slots.saturating_sub(newest.number.saturating_sub(start.number)))
+        self.starts.front().copied().unwrap_or(newest)
     }
+}
+
+/// What our branch of the chain shows of others.
+enum Branch {
+    /// There is no sign of another branch.
+    Only,
+    /// The proportion of empty slots is above the limit, but there are at most [`FREE_EMPTY_SLOTS`] of them.
+    /// That postpones signing, and does not restart the waiting period.
+    InDoubt,
+    /// The beacon chain may have split.
+    MayHaveRival,
 }
 
 /// Whether a validator that moved here from other operators still has to wait before it signs.
@@ -135,10 +162,10 @@ enum HandoverWait {
 /// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
 struct MovedValidators {
-    /// The validators that moved here from other operators, as the registry listed them when `stages` was
+    /// The validators that moved here from other operators, as the registry listed them when `waits` was
     /// last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
-    stages: BTreeMap<PublicKeyBytes, HandoverWait>,
+    waits: BTreeMap<PublicKeyBytes, HandoverWait>,
     /// Whether we have logged the warning that validators moved from other operators cannot sign yet.
     is_logged: bool,
 }
@@ -149,14 +176,15 @@ impl MovedValidators {
     fn drop_stale_handovers(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
             let before = std::mem::replace(&mut self.moves, Arc::clone(moves));
-            self.stages.retain(|validator, _| before.get(validator) == moves.get(validator));
+            let is_same_move = |validator: &PublicKeyBytes| before.get(validator) == moves.get(validator);
+            self.waits.retain(|validator, _| is_same_move(validator));
         }
     }
 
     /// Returns the states of the validators that moved here from other operators and were not yet allowed to
     /// sign their last duty.
     fn pending_handovers(&self) -> impl Iterator<Item = &HandoverWait> {
-        self.stages.values().filter(|stage| matches!(stage, HandoverWait::Waiting { is_held: true, .. }))
+        self.waits.values().filter(|wait| matches!(wait, HandoverWait::Waiting { is_held: true, .. }))
     }
 
     /// Logs a warning when validators that moved here from other operators start having to wait before they
@@ -180,13 +208,16 @@ pub(crate) struct HandoverTracker {
     /// The registry's status, which lists the validators that moved here from other operators. `None` if they
     /// need not wait before signing: by setting `safety.registry_max_age_s` above one epoch, the
     /// administrator accepts that their old and new committees may sign at the same time.
-    registry: Option<watch::Receiver<RegistryStatus>>,
-    table: Arc<Mutex<MovedValidators>>,
+    registry_status: Option<watch::Receiver<RegistryStatus>>,
+    moved_validators: Arc<Mutex<MovedValidators>>,
 }
 
 impl HandoverTracker {
-    pub(crate) fn new(clock: Arc<SlotClock>, registry: Option<watch::Receiver<RegistryStatus>>) -> Self {
-        Self { clock, registry, table: Arc::default() }
+    pub(crate) fn new(
+        clock: Arc<SlotClock>,
+        registry_status: Option<watch::Receiver<RegistryStatus>>,
+    ) -> Self {
+        Self { clock, registry_status, moved_validators: Arc::default() }
     }
 
     /// Returns `true` if the validator may sign in `slot`: it did not move here from other operators, or its
@@ -197,65 +228,77 @@ impl HandoverTracker {
     pub(crate) fn may_sign(
         &self,
         signer: &SignerId,
-        (slot, source): (Slot, Option<Epoch>),
+        slot: Slot,
+        source: Option<Epoch>,
         last_target: impl FnOnce(&PublicKeyBytes) -> Option<Epoch>,
     ) -> bool {
-        let Some(registry) = &self.registry else { return true };
-        let (moves, moved, newest) = {
-            let status = registry.borrow();
-            let Some(moved) = status.moves.get(&signer.validator).copied() else { return true };
-            (Arc::clone(&status.moves), moved, self.latest_synced_block(&status))
-        };
-        let Some(newest) = newest else { return false };
+        let Some(registry_status) = &self.registry_status else { return true };
+        let status = registry_status.borrow();
+        let Some(moved) = status.moves.get(&signer.validator).copied() else { return true };
+        let Some(newest) = self.newest_read_block(&status) else { return false };
+        let moves = Arc::clone(&status.moves);
+        // While the status is borrowed, the registry cannot publish the next.
+        drop(status);
         let network = &self.clock.rules().network;
         let registered = self.slot_at(moved.registered_time);
         let begins = network.epoch_of(registered).saturating_add(2);
-        let mut table = self.table.lock();
-        table.drop_stale_handovers(&moves);
-        let stage = table.stages.entry(signer.validator).or_insert_with(|| {
+        let mut moved_validators = self.moved_validators.lock();
+        moved_validators.drop_stale_handovers(&moves);
+        let wait = moved_validators.waits.entry(signer.validator).or_insert_with(|| {
             let removed =
                 BlockPosition { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
             HandoverWait::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
-        let HandoverWait::Waiting { handover, is_held } = stage else { return true };
+        let HandoverWait::Waiting { handover, is_held } = wait else { return true };
         let is_allowed = handover.may_sign(network, slot, source, newest);
         // A moved validator never has to wait again once we have signed an attestation for it. Check that in
         // the slashing protection database: an earlier `true` from this function is no proof, because another
         // check may have refused that attestation afterwards.
-        if !is_allowed && last_target(&signer.share) >= Some(begins) {
-            *stage = HandoverWait::Over;
-            table.log_wait_change(signer.validator, false);
+        if !is_allowed && has_attested_since(last_target(&signer.share), begins) {
+            *wait = HandoverWait::Over;
+            moved_validators.log_wait_change(signer.validator, false);
             return true;
         }
         // Every newly registered validator, moved or not, waits until the epoch `begins` before it signs.
         // That wait is normal, so report a delay caused by the move only from that epoch on.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
-        table.log_wait_change(signer.validator, is_waiting);
+        moved_validators.log_wait_change(signer.validator, is_waiting);
         is_allowed
     }
 
     /// Returns the number of validators that moved here and were not allowed to sign their last duty, because
     /// they are still waiting.
     pub(crate) fn waiting_count(&self) -> usize {
-        let Some(registry) = &self.registry else { return 0 };
-        let moves = Arc::clone(&registry.borrow().moves);
-        let mut table = self.table.lock();
-        table.drop_stale_handovers(&moves);
-        table.pending_handovers().count()
+        let Some(registry_status) = &self.registry_status else { return 0 };
+        let moves = Arc::clone(&registry_status.borrow().moves);
+        let mut moved_validators = self.moved_validators.lock();
+        moved_validators.drop_stale_handovers(&moves);
+        moved_validators.pending_handovers().count()
     }
 
     /// Returns the newest execution block that the registry has read, applied or not.
-    fn latest_synced_block(&self, status: &RegistryStatus) -> Option<BlockPosition> {
-        let tip = status.tip_block.zip(status.tip.as_ref().map(|tip| tip.block_time));
-        let (number, time) = tip.max(status.block.map(|block| block.number).zip(status.block_time))?;
-        Some(BlockPosition { number, slot: self.slot_at(time) })
+    fn newest_read_block(&self, status: &RegistryStatus) -> Option<BlockPosition> {
+        let applied = self.position(status.block.map(|block| block.number), status.block_time);
+        let tip = self.position(status.tip_block, status.tip.as_ref().map(|tip| tip.block_time));
+        [applied, tip].into_iter().flatten().max_by_key(|block| (block.number, block.slot))
+    }
+
+    /// Returns the position of an execution block, if both its number and its timestamp are known.
+    fn position(&self, number: Option<u64>, time: Option<u64>) -> Option<BlockPosition> {
+        Some(BlockPosition { number: number?, slot: self.slot_at(time?) })
     }
 
     /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
     fn slot_at(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }
+}
+
+/// Returns `true` if a share whose last recorded attestation has `last_target` has attested in `epoch` or
+/// later. One without a record has not.
+fn has_attested_since(last_target: Option<Epoch>, epoch: Epoch) -> bool {
+    last_target.is_some_and(|target| target >= epoch)
 }
 
 #[cfg(test)]

@@ -26,11 +26,13 @@ impl LocalAttestationData {
     /// watermarks are left out here. The slashing protection database still refuses those shares at signing
     /// time. If the vote is slashable for every share, all watermarks are kept, and the value check fails.
     #[must_use]
-    pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
+    pub fn new(vote: impl Into<AnyBeaconVote>, mut watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
-        let (blocked, able): (Vec<_>, Vec<_>) =
-            watermarks.into_iter().partition(|watermark| is_slashable(&vote, *watermark));
-        Self::with_all_watermarks(vote, if able.is_empty() { blocked } else { able })
+        let may_attest = |watermark: &Watermark| !is_slashable(&vote, *watermark);
+        if watermarks.iter().any(may_attest) {
+            watermarks.retain(may_attest);
+        }
+        Self::with_all_watermarks(vote, watermarks)
     }
 
     /// Pairs a beacon vote with the given slashing protection watermarks. Unlike [`Self::new`], it keeps the
@@ -48,7 +50,7 @@ const PAYLOAD_PRESENT: CommitteeIndex = CommitteeIndex(1);
 /// data and slashing protection watermarks, so it needs no I/O.
 #[derive(Debug, Clone)]
 pub struct BeaconVoteCheck {
-    own: AnyBeaconVote,
+    own_vote: AnyBeaconVote,
     slot_block: Option<Root>,
     watermarks: Vec<Watermark>,
 }
@@ -57,7 +59,7 @@ impl BeaconVoteCheck {
     /// Creates a check that compares beacon votes with our attestation data and watermarks.
     #[must_use]
     pub fn new(data: &LocalAttestationData) -> Self {
-        Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
+        Self { own_vote: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
     /// Takes `slot_block` (the root of this slot's block, if known) from `started_with`, the value check with
@@ -77,24 +79,26 @@ impl BeaconVoteCheck {
         if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
         }
-        let beacon = &vote.beacon;
-        let own = &self.own.beacon;
-        if beacon.source.epoch >= beacon.target.epoch {
+        let beacon_vote = &vote.beacon;
+        let own_vote = &self.own_vote.beacon;
+        if beacon_vote.source.epoch >= beacon_vote.target.epoch {
             return refuse_value(
                 RefusalCode::AttestationSourceNotLessThanTarget,
                 "source epoch not before target epoch",
             );
         }
-        if vote.index == Some(PAYLOAD_PRESENT) && self.slot_block == Some(beacon.block_root) {
+        let is_payload_present = vote.index == Some(PAYLOAD_PRESENT);
+        let is_block_of_this_slot = self.slot_block == Some(beacon_vote.block_root);
+        if is_payload_present && is_block_of_this_slot {
             return refuse_without_code("the payload is marked present for a block from the same slot");
         }
-        if beacon.source.epoch != own.source.epoch {
+        if beacon_vote.source.epoch != own_vote.source.epoch {
             return refuse_value(
                 RefusalCode::CheckpointMismatch,
                 "source epoch differs from the local beacon node's",
             );
         }
-        if beacon.target.epoch != own.target.epoch {
+        if beacon_vote.target.epoch != own_vote.target.epoch {
             return refuse_value(
                 RefusalCode::CheckpointMismatch,
                 "target epoch differs from the local beacon node's",
@@ -113,7 +117,8 @@ impl BeaconVoteCheck {
 impl ValueCheck for BeaconVoteCheck {
     /// Decodes a proposed QBFT value as a beacon vote, and runs the value check on it.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
-        match AnyBeaconVote::decode(full_data, self.own.index.is_some()) {
+        let is_gloas = self.own_vote.index.is_some();
+        match AnyBeaconVote::decode(full_data, is_gloas) {
             Some(vote) => self.check_vote(&vote),
             None => refuse_value(RefusalCode::DecodeBeaconVote, "not valid attestation data for this slot"),
         }
@@ -140,32 +145,38 @@ mod tests {
         }
     }
 
-    fn check(own: (u64, u64), watermark: (u64, u64), judged: (u64, u64)) -> Option<RefusalCode> {
-        let watermarks = vec![Watermark { source: Epoch(watermark.0), target: Epoch(watermark.1) }];
-        let check =
-            BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote(own.0, own.1), watermarks));
-        check.check(&vote(judged.0, judged.1).as_ssz_bytes()).err().and_then(|refusal| refusal.code)
+    fn watermark(source: u64, target: u64) -> Watermark {
+        Watermark { source: Epoch(source), target: Epoch(target) }
+    }
+
+    fn check(own: BeaconVote, watermark: Watermark, judged: BeaconVote) -> Option<RefusalCode> {
+        let check = BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(own, vec![watermark]));
+        check.check(&judged.as_ssz_bytes()).err().and_then(|refusal| refusal.code)
     }
 
     #[test]
     fn rules_in_their_order() {
-        assert_eq!(check((4, 5), (4, 4), (4, 5)), None);
-        assert_eq!(check((4, 5), (4, 4), (5, 5)), Some(RefusalCode::AttestationSourceNotLessThanTarget));
-        assert_eq!(check((4, 5), (4, 4), (3, 5)), Some(RefusalCode::CheckpointMismatch));
-        assert_eq!(check((4, 5), (4, 4), (4, 6)), Some(RefusalCode::CheckpointMismatch));
-        assert_eq!(check((4, 5), (4, 5), (4, 5)), Some(RefusalCode::SlashableAttestation));
-        assert_eq!(check((4, 6), (5, 5), (4, 6)), Some(RefusalCode::SlashableAttestation));
+        let disordered = Some(RefusalCode::AttestationSourceNotLessThanTarget);
+        let mismatch = Some(RefusalCode::CheckpointMismatch);
+        let slashable = Some(RefusalCode::SlashableAttestation);
+        assert_eq!(check(vote(4, 5), watermark(4, 4), vote(4, 5)), None);
+        assert_eq!(check(vote(4, 5), watermark(4, 4), vote(5, 5)), disordered);
+        assert_eq!(check(vote(4, 5), watermark(4, 4), vote(3, 5)), mismatch);
+        assert_eq!(check(vote(4, 5), watermark(4, 4), vote(4, 6)), mismatch);
+        assert_eq!(check(vote(4, 5), watermark(4, 5), vote(4, 5)), slashable);
+        assert_eq!(check(vote(4, 6), watermark(5, 5), vote(4, 6)), slashable);
     }
 
     #[test]
     fn a_share_that_may_not_attest_keeps_no_other_from_attesting() {
-        let watermark = |source, target| Watermark { source: Epoch(source), target: Epoch(target) };
         let judge = |watermarks: &[Watermark]| {
             BeaconVoteCheck::new(&LocalAttestationData::new(vote(5, 11), watermarks.to_vec()))
                 .check_vote(&vote(5, 11).into())
                 .map_err(|refusal| refusal.code)
         };
-        let (able, source_too_high, has_attested) = (watermark(5, 10), watermark(9, 10), watermark(5, 11));
+        let able = watermark(5, 10);
+        let source_too_high = watermark(9, 10);
+        let has_attested = watermark(5, 11);
         assert_eq!(judge(&[able, able]), Ok(()));
         assert_eq!(judge(&[able, source_too_high, able, has_attested]), Ok(()));
         let refused = Err(Some(RefusalCode::SlashableAttestation));

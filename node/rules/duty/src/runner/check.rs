@@ -51,7 +51,7 @@ pub struct DutyValueCheck {
     /// The slot of our duty.
     pub slot: Slot,
     /// What the check needs beyond the duty.
-    pub facts: ValueCheckContext,
+    pub context: ValueCheckContext,
 }
 
 impl DutyValueCheck {
@@ -98,7 +98,7 @@ impl DutyValueCheck {
     /// Refuses a proposed value whose duty is more than one epoch after the current epoch.
     pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         let epoch = duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
-        if epoch > self.facts.current_epoch.get().saturating_add(1) {
+        if epoch > self.context.current_epoch.get().saturating_add(1) {
             return refuse_value(RefusalCode::DutyEpochTooFarFuture, "the duty is too far in the future");
         }
         Ok(())
@@ -126,13 +126,15 @@ impl DutyValueCheck {
 
     /// Refuses a proposed block if our share has already signed a block at the same or a later slot.
     fn check_not_slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
-        match (data.block(self.preset), self.facts.highest_block) {
-            (Ok(block), Some(highest)) if block.slot() <= highest => {
-                refuse_without_code("the local share has already signed a block at or beyond this slot")
-            }
-            (Ok(_), _) => Ok(()),
-            (Err(code), _) => refuse_value(code, "the block does not decode"),
+        let block = match data.block(self.preset) {
+            Ok(block) => block,
+            Err(code) => return refuse_value(code, "the block does not decode"),
+        };
+        let has_signed_as_late = self.context.highest_block.is_some_and(|highest| block.slot() <= highest);
+        if has_signed_as_late {
+            return refuse_without_code("the local share has already signed a block at or beyond this slot");
         }
+        Ok(())
     }
 }
 
@@ -153,12 +155,14 @@ impl ValueCheck for DutyValueCheck {
         if self.beacon_fork.is_gloas() && self.role == BeaconRole::Proposer {
             return proposal_check::check_proposal(self, full_data);
         }
-        match (ProposerConsensusData::from_ssz_bytes(full_data), self.fork) {
-            (Ok(data), _) => self.check_consensus_data(&data),
-            (Err(_), SsvFork::Boole) => {
+        if let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) {
+            return self.check_consensus_data(&data);
+        }
+        match self.fork {
+            SsvFork::Alan => refuse_without_code("not validator consensus data"),
+            SsvFork::Boole => {
                 refuse_value(RefusalCode::ProposerConsensusDataDecode, "not proposer consensus data")
             }
-            (Err(_), SsvFork::Alan) => refuse_without_code("not validator consensus data"),
         }
     }
 }
@@ -228,7 +232,7 @@ mod tests {
             public_key: PublicKeyBytes([7; 48]),
             validator: ValidatorIndex(3),
             slot: Slot(64),
-            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block, fee_recipient: None },
+            context: ValueCheckContext { current_epoch: Epoch(1), highest_block, fee_recipient: None },
         }
     }
 

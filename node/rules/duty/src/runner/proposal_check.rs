@@ -38,7 +38,7 @@ pub(super) fn check_proposal(duty: &DutyValueCheck, full_data: &[u8]) -> Result<
         PresetName::Mainnet => check_proposal_data::<Mainnet>(duty, &data)?,
         PresetName::Minimal => check_proposal_data::<Minimal>(duty, &data)?,
     }
-    if duty.facts.highest_block.is_some_and(|highest| data.duty.slot <= highest) {
+    if duty.context.highest_block.is_some_and(|highest| data.duty.slot <= highest) {
         return refuse_without_code("the local share has already signed a block at or beyond this slot");
     }
     Ok(())
@@ -57,7 +57,7 @@ fn check_proposal_data<P: Preset>(
     }
     duty.check_epoch(&data.duty)?;
     duty.check_validator(&data.duty)?;
-    check_block(&proposal, &data.duty, duty.facts.fee_recipient)
+    check_block(&proposal, &data.duty, duty.context.fee_recipient)
 }
 
 /// Checks that a block is that of the duty, and that its bid and payload root belong to it.
@@ -144,7 +144,7 @@ mod tests {
             public_key: duty.public_key,
             validator: duty.validator_index,
             slot: duty.slot,
-            facts: ValueCheckContext {
+            context: ValueCheckContext {
                 current_epoch: Epoch(duty.slot.get() / 32),
                 highest_block: None,
                 fee_recipient: Some(proposal().block.body.signed_execution_payload_bid.message.fee_recipient),
@@ -197,7 +197,7 @@ mod tests {
         for recipient in [None, Some(Address::repeat_byte(0xee))] {
             let refusal = |proposal: &Proposal| {
                 let bytes = data(proposal).as_ssz_bytes();
-                judge(SsvFork::Alan, &bytes, |check| check.facts.fee_recipient = recipient)
+                judge(SsvFork::Alan, &bytes, |check| check.context.fee_recipient = recipient)
             };
             assert_eq!(refusal(&by_builder), Some(0));
             assert_eq!(refusal(&proposal()), None);
@@ -221,11 +221,11 @@ mod tests {
             assert_eq!(refusal(|d| d.duty.public_key = PublicKeyBytes([8; 48])), Some(53));
             let whole = bytes(|_| ());
             assert_eq!(judge(fork, &whole, |check| check.validator = ValidatorIndex(1)), Some(52));
-            assert_eq!(judge(fork, &whole, |check| check.facts.current_epoch = Epoch(1)), Some(50));
+            assert_eq!(judge(fork, &whole, |check| check.context.current_epoch = Epoch(1)), Some(50));
             let slot = proposal_duty().slot;
-            assert_eq!(judge(fork, &whole, |check| check.facts.highest_block = Some(slot)), Some(0));
+            assert_eq!(judge(fork, &whole, |check| check.context.highest_block = Some(slot)), Some(0));
             let before = Some(Slot(slot.get() - 1));
-            assert_eq!(judge(fork, &whole, |check| check.facts.highest_block = before), None);
+            assert_eq!(judge(fork, &whole, |check| check.context.highest_block = before), None);
         }
     }
 }

@@ -22,7 +22,7 @@ pub fn config(own: u64) -> Arc<Config> {
     let members: Vec<_> = (1..=4).map(OperatorId).collect();
     Arc::new(Config {
         committee: Committee::new(OperatorId(own), members.clone(), Thresholds::of_size(4)),
-        leader: Arc::new(RoundRobin::new(members, None)),
+        leader_selector: Arc::new(RoundRobin::new(members, None)),
         verifier: Arc::new(HashSigner),
         cut_off: CUT_OFF,
         capacity: 2,

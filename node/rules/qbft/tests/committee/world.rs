@@ -79,7 +79,7 @@ impl World {
             controller: Controller::new(
                 Config {
                     committee: Committee::new(*operator, members.clone(), Thresholds::of_size(members.len())),
-                    leader: leader.clone(),
+                    leader_selector: leader.clone(),
                     verifier: Arc::new(HashSigner),
                     cut_off: CUT_OFF,
                     capacity: INSTANCE_CAPACITY,

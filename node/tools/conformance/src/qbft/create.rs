@@ -79,7 +79,7 @@ fn instance(state: State, key: &OperatorPublicKey) -> Instance {
     let members: Vec<_> = (1..).map(OperatorId).take(DEFAULT_COMMITTEE).collect();
     let config = Config {
         committee: Committee::new(LOCAL, members.clone(), Thresholds::of_size(DEFAULT_COMMITTEE)),
-        leader: Arc::new(RoundRobin::new(members, None)),
+        leader_selector: Arc::new(RoundRobin::new(members, None)),
         verifier: Arc::new(CommitteeKeys::new(vec![(LOCAL, key.clone())])),
         cut_off: super::world::CUT_OFF,
         capacity: qbft::INSTANCE_CAPACITY,

@@ -74,7 +74,7 @@ impl<'a> World<'a> {
         let verifier = CommitteeKeys::try_from(member)?;
         let config = Config {
             committee: Committee::from(member),
-            leader: Arc::new(FixedLeader(leader)),
+            leader_selector: Arc::new(FixedLeader(leader)),
             verifier: Arc::new(verifier.clone()),
             cut_off: CUT_OFF,
             capacity: CAPACITY,

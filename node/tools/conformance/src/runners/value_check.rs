@@ -62,7 +62,7 @@ pub(crate) fn check_of_duty(
         public_key: duty.public_key,
         validator: duty.validator_index,
         slot: duty.slot,
-        facts: ValueCheckContext {
+        context: ValueCheckContext {
             current_epoch: CURRENT_EPOCH,
             highest_block,
             fee_recipient: beacon::fee_recipient().ok(),

@@ -67,8 +67,9 @@ impl Node {
     /// signed.
     fn signs(&self, number: u8, epoch: u64, source: Option<u64>) -> bool {
         self.read(epoch);
-        let (signer, duty) = (signer(number), (Slot(epoch * 32), source.map(Epoch)));
-        let signs = self.handovers.may_sign(&signer, duty, |share| self.targets.borrow().get(share).copied());
+        let signer = signer(number);
+        let last_target = |share: &PublicKeyBytes| self.targets.borrow().get(share).copied();
+        let signs = self.handovers.may_sign(&signer, Slot(epoch * 32), source.map(Epoch), last_target);
         if signs && source.is_some() {
             self.targets.borrow_mut().insert(signer.share, Epoch(epoch));
         }
@@ -79,7 +80,7 @@ impl Node {
 #[test]
 fn only_a_moved_validator_waits_and_none_if_the_operator_has_accepted_an_overlap() {
     let node = Node::new(EPOCH);
-    let unread = |number| node.handovers.may_sign(&signer(number), (Slot(102 * 32), None), |_| None);
+    let unread = |number| node.handovers.may_sign(&signer(number), Slot(102 * 32), None, |_| None);
     assert_eq!([unread(1), unread(3)], [false, true]);
     assert_eq!([node.signs(1, 102, Some(90)), node.signs(3, 102, Some(90))], [false, true]);
     assert!(Node::new(EPOCH + Duration::from_secs(1)).signs(1, 102, Some(90)));
@@ -97,7 +98,7 @@ fn a_restart_knows_by_the_last_attestation_whether_the_wait_was_over() {
     let signs = [None, Some(101), Some(102)].map(|last_target| {
         let node = Node::new(EPOCH);
         node.read(105);
-        node.handovers.may_sign(&signer(1), (Slot(105 * 32), Some(Epoch(101))), |_| last_target.map(Epoch))
+        node.handovers.may_sign(&signer(1), Slot(105 * 32), Some(Epoch(101)), |_| last_target.map(Epoch))
     });
     assert_eq!(signs, [false, false, true]);
 }
