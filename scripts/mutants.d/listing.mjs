@@ -40,20 +40,20 @@ function tool(dir) {
  * @param {string} dir
  * @returns {Listed[]}
  */
-export function list({ name, folder, files }, tree, dir) {
-  const words = ["mutants", "--list", "--json", "--no-config", "--package", name, "--file", `${folder}/src/${files}`];
+export function list({ crate, folder, files }, tree, dir) {
+  const words = ["mutants", "--list", "--json", "--no-config", "--package", crate, "--file", `${folder}/src/${files}`];
   const listed = JSON.parse(execFileSync(tool(dir), words, { cwd: tree, encoding: "utf8", maxBuffer: 1 << 28 }));
   if (listed.length === 0) throw new Error(`no mutants in ${folder}/src/${files}: correct scripts/mutants.d/parts.mjs`);
   return listed;
 }
 
 /**
- * @param {string} crate
+ * @param {string} part its name
  * @param {Listed[]} listed
  * @param {Sources} sources
  * @returns {Mutant[]}
  */
-export function locate(crate, listed, sources) {
+export function locate(part, listed, sources) {
   /** @type {Map<string, number>} */
   const seen = new Map();
   return listed.map(({ name, file, genre, replacement, span }) => {
@@ -61,7 +61,7 @@ export function locate(crate, listed, sources) {
     // Columns count characters, from 1.
     const offset = (/** @type {Place} */ { line, column }) => [...lines.slice(0, line - 1), [...lines[line - 1]].slice(0, column - 1).join("")].join("\n").length;
     const isBody = genre === "FnValue";
-    const text = `${crate}: ${name.replace(/^\S+ /, "").replace(/\s+/g, " ")}${isBody ? "" : ` @ ${lines[span.start.line - 1].trim()}`}`;
+    const text = `${part}: ${name.replace(/^\S+ /, "").replace(/\s+/g, " ")}${isBody ? "" : ` @ ${lines[span.start.line - 1].trim()}`}`;
     const count = (seen.get(text) ?? 0) + 1;
     seen.set(text, count);
     return { key: count === 1 ? text : `${text} #${count}`, file, line: span.start.line, start: offset(span.start), end: offset(span.end), replacement, isBody };

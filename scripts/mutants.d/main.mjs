@@ -51,12 +51,12 @@ async function main() {
   const results = new Results(path.join(dir, "results.jsonl"));
   const standings = [];
   for (const part of parts) {
-    const code = `${VERSION}-${fingerprint(sources, repository, part.name)}`;
+    const code = `${VERSION}-${fingerprint(sources, repository, part.crate)}`;
     // Listing changes no file, and the copy may be in use.
     const listed = await kept(path.join(dir, "kept", `${code}-${part.name}-${encodeURIComponent(part.files)}.json`), () => list(part, table ? repository : tree, dir));
     const mutants = locate(part.name, listed, sources);
     const wanted = mutants.filter(isWanted);
-    const site = { crate: part.name, folder: part.folder, tree, target: path.join(dir, "target"), textOf: (/** @type {string} */ file) => String(sources.get(file)) };
+    const site = { crate: part.crate, folder: part.folder, tree, target: path.join(dir, "target"), textOf: (/** @type {string} */ file) => String(sources.get(file)) };
     if (!table) await runPart(site, { dir, fingerprint: code, mutants, wanted, results, filter: part.tests });
     standings.push({ name: part.name, mutants, wanted, outcomeOf: (/** @type {{ key: string }} */ { key }) => results.of(key, code)?.outcome });
   }
