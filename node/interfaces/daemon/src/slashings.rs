@@ -1,10 +1,13 @@
-//! Slashings of this node's validators, and the brake that they engage (`decisions/0146-slashing-brake.md`).
+//! Slashings and double votes of this node's validators, and the brake that they engage
+//! (`decisions/0146-slashing-brake.md`).
 //!
-//! [`watch`] receives slashings and accepts those that [`proof`] verifies. The vault stores the brakes, and
-//! the operator's signer obeys them. This module serves the status and commands.
+//! [`watch`] receives slashings, and [`double_votes`] the operator's suspicions. Both accept what [`proof`]
+//! verifies. The vault stores the brakes, and the operator's signer obeys them. This module serves the status
+//! and commands.
 //!
 //! **Bound**: entries for this node's validators only.
 
+mod double_votes;
 mod proof;
 mod second_opinion;
 pub(crate) mod watch;
@@ -28,7 +31,7 @@ use crate::control::Released;
 /// What is known of slashings.
 #[derive(Default)]
 pub struct Slashings {
-    /// `safety.slashing_brake`: a new brake has no end but its release.
+    /// `safety.slashing_brake_release` is manual: a new brake has no end but its release.
     holds_until_release: bool,
     /// Set once the chain is known; an observer has none.
     vault: OnceLock<Arc<Vault>>,
@@ -43,6 +46,8 @@ struct Found {
     proven: HashMap<PublicKeyBytes, bool>,
     /// Reported slashed by a beacon node; neither proven nor refuted.
     unconfirmed: BTreeSet<PublicKeyBytes>,
+    /// Suspected of a double vote; neither proven nor refuted.
+    unconfirmed_votes: BTreeSet<PublicKeyBytes>,
 }
 
 impl Slashings {
@@ -91,13 +96,19 @@ impl Slashings {
         let stopped = |(owner, brakes): (String, Vec<SlashingPause>)| StoppedOwner {
             validators: validators.iter().filter(|one| one.owner.as_ref() == Some(&owner)).count(),
             owner,
-            slashed: brakes.iter().map(|brake| brake.validator.to_string()).collect(),
+            slashed: slashed(&brakes).map(|key| key.to_string()).collect(),
+            double_voted: double_voted(&brakes).map(|key| key.to_string()).collect(),
             until_epoch: brakes.iter().try_fold(0, |last, brake| Some(brake.until?.get().max(last))),
         };
+        let found = self.found.lock();
         api::SlashingBrake {
-            is_on: self.holds_until_release,
+            release: Some(if self.holds_until_release {
+                api::BrakeRelease::Manual
+            } else {
+                api::BrakeRelease::Automatic
+            }),
             stopped: engaged.into_iter().map(stopped).collect(),
-            unconfirmed: self.found.lock().unconfirmed.iter().map(ToString::to_string).collect(),
+            unconfirmed: found.unconfirmed.union(&found.unconfirmed_votes).map(ToString::to_string).collect(),
         }
     }
 
@@ -106,28 +117,43 @@ impl Slashings {
         let vault = self.vault.get().cloned();
         let vault =
             vault.context("nothing was released: the node is an observer, or waits for its beacon node")?;
-        let slashed = match spawn_blocking(move || vault.release_pauses(owner)).await? {
+        let now = self.epoch();
+        let released = match spawn_blocking(move || vault.release_pauses(owner, now)).await? {
             Err(error @ HistoryError::Fenced) => {
                 bail!("nothing was released: {error}; run this on the active machine")
             }
             released => released.context("nothing was released")?,
         };
         ensure!(
-            !slashed.is_empty() || !self.is_braked(owner),
+            !released.is_empty() || !self.is_braked(owner),
             "nothing was released: the pause of the owner {owner:#x} ends by itself; `capstan status` says when"
         );
         ensure!(
-            !slashed.is_empty(),
+            !released.is_empty(),
             "no brake is engaged for the owner {owner:#x}: `capstan status` names the stopped owners"
         );
         tracing::warn!(
             owner = format!("{owner:#x}"),
-            slashings = slashed.len(),
+            validators = released.len(),
             "slashing brake released: this owner's validators attest and propose again"
         );
         self.news.notify_one();
-        Ok(Released { owner, slashed })
+        let mut brakes = self.brakes();
+        brakes.retain(|brake| brake.owner == owner && released.contains(&brake.validator));
+        Ok(Released {
+            owner,
+            slashed: slashed(&brakes).collect(),
+            double_voted: double_voted(&brakes).collect(),
+        })
     }
+}
+
+fn slashed(brakes: &[SlashingPause]) -> impl Iterator<Item = PublicKeyBytes> {
+    brakes.iter().filter(|brake| brake.double_vote.is_none()).map(|brake| brake.validator)
+}
+
+fn double_voted(brakes: &[SlashingPause]) -> impl Iterator<Item = PublicKeyBytes> {
+    brakes.iter().filter(|brake| brake.double_vote.is_some()).map(|brake| brake.validator)
 }
 
 /// Notes, not obstacles: one owner must not make the node unready for the others.

@@ -14,6 +14,7 @@
 //! for days, stays while there is capacity.
 
 pub(crate) mod canonical_chain;
+pub(crate) mod committee_votes;
 pub(crate) mod inclusion;
 pub(crate) mod inclusion_tracker;
 pub(crate) mod journal_writer;
@@ -23,7 +24,7 @@ pub(crate) mod scope;
 mod written_off;
 mod wrong_blocks;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -89,6 +90,10 @@ struct LedgerState {
     inclusion: Arc<[recent_inclusion::RoleInclusion]>,
     alert_exemptions: written_off::AlertExemptions,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
+    /// What our committees have signed in duties of which this node has no record.
+    followed_votes: BTreeMap<Slot, Vec<committee_votes::CommitteeVote>>,
+    /// Suspected double votes that wait for their proof, the newest first.
+    double_votes: VecDeque<committee_votes::DoubleVote>,
     /// Slots and committees whose records have changed since they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }

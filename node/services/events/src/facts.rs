@@ -50,8 +50,8 @@ facts! {
     "validator.exiting" ValidatorExiting(ValidatorChange) "The beacon chain has scheduled a validator's exit."
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has exited the beacon chain, or was slashed."
     "validator.slashed" ValidatorSlashed(ValidatorChange) "A validator was slashed, or has signed a slashable pair. Act immediately."
-    "brake.engaged" BrakeEngaged(BrakeChange) "After a slashing, this operator stopped signing attestations and blocks for the owner's validators."
-    "brake.released" BrakeReleased(BrakeChange) "The pause after a slashing is over, or a person has released it. After a pause, validators that are live elsewhere stay held."
+    "brake.engaged" BrakeEngaged(BrakeChange) "After a slashing or a double vote, this operator stopped signing attestations and blocks for the owner's validators."
+    "brake.released" BrakeReleased(BrakeChange) "The pause after a slashing or a double vote is over, or a person has released it. After a pause, validators that are live elsewhere stay held."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's runway fell below 30 days, 7 days or 1 day."
     "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
@@ -168,8 +168,11 @@ pub(crate) struct BrakeChange {
     /// The operator whose brake it is.
     pub operator: OperatorId,
     pub owner: Account,
-    /// The validator that was slashed.
+    /// The validator that was slashed, or has attested twice.
     pub validator: PublicKeyBytes,
+    /// The epoch in which it has attested twice. Absent if it was slashed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub double_vote_epoch: Option<u64>,
 }
 
 #[derive(Serialize, JsonSchema)]

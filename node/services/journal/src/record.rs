@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{
-    BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Round, Slot, Thresholds,
-    ValidatorDuty, ValidatorIndex,
+    BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Root, Round, Slot,
+    Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
 use crate::block::BlockRecord;
@@ -158,6 +158,11 @@ pub struct DutyRecord {
     /// The names of the duty's warnings; see REASONS.md.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// For an attestation: the hash tree root of the data that a quorum of the committee has signed. Absent
+    /// until this node has recombined that signature, and on an observer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub attestation_data_root: Option<Root>,
     /// For a proposal: the block and its value. Absent until there is a block. An observer knows only
     /// its `payload`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -232,6 +237,7 @@ impl DutyRecord {
             rounds: BTreeMap::new(),
             included: None,
             warnings: Vec::new(),
+            attestation_data_root: None,
             block: None,
             signed_preferences: Vec::new(),
             retired_contract: false,
@@ -288,7 +294,7 @@ mod tests {
         record.rounds.insert(Round(1), RoundSpan::new(1_000, 6_000));
         record.included = Some(Inclusion {
             slot: Slot(41),
-            block_root: types::Root::repeat_byte(3),
+            block_root: Root::repeat_byte(3),
             head: Some(true),
             target: None,
             source: Some(true),

@@ -73,6 +73,9 @@ pub struct Released {
     pub owner: Address,
     /// The slashed validators that had engaged it; they never will again.
     pub slashed: Vec<PublicKeyBytes>,
+    /// The validators whose double votes had engaged it; only a later one will again.
+    #[serde(default)]
+    pub double_voted: Vec<PublicKeyBytes>,
 }
 
 /// A process's open file counts, if available.

@@ -168,6 +168,7 @@ impl Watcher {
         let brake = |pause: vault::SlashingPause| Brake {
             owner: pause.owner,
             validator: pause.validator,
+            double_vote_epoch: pause.double_vote.map(|epochs| epochs.first),
             is_released: !pause.holds_in(now),
         };
         let brakes: Vec<_> = node.slashings.brakes().into_iter().map(brake).collect();

@@ -1,4 +1,4 @@
-//! Whether validators have signed both messages of a slashing.
+//! Whether validators have signed the two messages of a slashing, or the aggregate of a double vote.
 //!
 //! An aggregate signature proves nothing if its sender chooses the keys: with `x - ours` as a co-signer's
 //! key, whoever knows `x` signs for both. So our validators' keys come from the registry, whatever index is
@@ -11,8 +11,7 @@ use beacon::{BeaconNodes, SignedMessage, Slashable, Slashing};
 use crypto::bls::{self, PublicKey, Signature};
 use crypto::field::Scalar;
 use tokio::task::spawn_blocking;
-use types::{ChainRules, Epoch, PublicKeyBytes, ValidatorIndex};
-use vault::Message;
+use types::{ChainRules, Epoch, PublicKeyBytes, Signable, ValidatorIndex};
 
 type Keys = BTreeMap<ValidatorIndex, PublicKeyBytes>;
 
@@ -29,13 +28,13 @@ pub(super) enum Verdict {
 
 /// `ours` looks up our own validators' keys.
 pub(super) async fn judge(
-    slashing: Arc<Slashing>,
+    messages: &[SignedMessage],
     ours: impl Fn(ValidatorIndex) -> Option<PublicKeyBytes>,
     beacon: &BeaconNodes,
     chain: Arc<ChainRules>,
 ) -> Verdict {
     let (mut keys, mut others) = (Keys::new(), BTreeSet::new());
-    for index in slashing.messages().iter().flat_map(|one| &one.signers) {
+    for index in messages.iter().flat_map(|one| &one.signers) {
         if let Some(key) = ours(*index) {
             keys.insert(*index, key);
         } else {
@@ -49,7 +48,8 @@ pub(super) async fn judge(
         }
         keys.extend(agreed);
     }
-    let check = move || slashing.messages().iter().all(|one| is_signed(one, &keys, &chain).unwrap_or(false));
+    let messages = messages.to_vec();
+    let check = move || messages.iter().all(|one| is_signed(one, &keys, &chain).unwrap_or(false));
     match spawn_blocking(check).await {
         Ok(true) => Verdict::Proven,
         Ok(false) => Verdict::Forged,
@@ -63,11 +63,11 @@ fn is_signed(signed: &SignedMessage, keys: &Keys, chain: &ChainRules) -> Option<
     let signers = signed.signers.iter().map(|index| PublicKey::from_bytes(keys.get(index)?).ok());
     let signers: Vec<_> = signers.collect::<Option<_>>()?;
     let sum = PublicKey::combine(signers.iter().map(|key| (key, Scalar::ONE))).ok()?;
-    let message = match signed.message {
-        Slashable::Attestation(data) => Message::Attestation(data),
-        Slashable::Block(header) => Message::Block(header),
+    let root = match signed.message {
+        Slashable::Attestation(data) => Signable::Attestation(data).signing_root(data.slot, chain),
+        Slashable::Block(header) => Signable::Block(header).signing_root(header.slot, chain),
     };
-    Some(bls::verify(&sum, message.signing_root(chain), &signature))
+    Some(bls::verify(&sum, root, &signature))
 }
 
 /// The epoch of the later message. It is signed, so whoever repeats an old slashing cannot make it look new.

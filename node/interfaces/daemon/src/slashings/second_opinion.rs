@@ -62,7 +62,7 @@ impl SecondOpinion {
             cases.into_iter().filter(|case| case.witnesses != witnesses)
         {
             let key = |index| ours.get(&index).map(|one| one.key);
-            let is_settled = match proof::judge(Arc::clone(&slashing), key, beacon, Arc::clone(chain)).await {
+            let is_settled = match proof::judge(slashing.messages(), key, beacon, Arc::clone(chain)).await {
                 Verdict::Proven => true,
                 Verdict::Forged => release_brakes(accused, slashings).await,
                 Verdict::Open | Verdict::UnknownSigner => false,
@@ -76,7 +76,8 @@ impl SecondOpinion {
 async fn release_brakes(accused: BTreeSet<PublicKeyBytes>, slashings: &Slashings) -> bool {
     slashings.found.lock().proven.retain(|key, _| !accused.contains(key));
     let Some(vault) = slashings.vault.get().cloned() else { return true };
-    let release = move || vault.release_pauses_if(|brake| accused.contains(&brake.validator));
+    let now = slashings.epoch();
+    let release = move || vault.release_pauses_if(now, |brake| accused.contains(&brake.validator));
     let Ok(Ok(released)) = spawn_blocking(release).await else { return false };
     tracing::warn!(
         brakes = released.len(),

@@ -1,6 +1,8 @@
 //! From mock beacon nodes to the vault's brakes, with real signatures. Validator `n` has the index `n`: 0 and
 //! 1 are the owner's, 2 is the neighbour's, and the others are strangers.
 
+mod double_votes;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -15,8 +17,9 @@ use test_support::beacon_chain::{BeaconChain, Config, SLOTS_PER_EPOCH};
 use test_support::beacon_node::{Answer, PATH_EVENTS, PATH_VALIDATORS};
 use test_support::until;
 use types::beacon::{AttestationData, BeaconBlockHeader};
-use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, Root, Slot, ValidatorIndex};
-use vault::Message;
+use types::{
+    ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, Root, Signable, Slot, ValidatorIndex,
+};
 
 use super::proof::Verdict;
 use super::watch::{
@@ -68,7 +71,7 @@ struct World {
 }
 
 impl World {
-    async fn start(nodes: usize, is_on: bool) -> Self {
+    async fn start(nodes: usize, holds_until_release: bool) -> Self {
         let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let mut config = Config::new(5, SECONDS_PER_SLOT);
         config.genesis_time -= (NOW - 100) * SLOTS_PER_EPOCH * SECONDS_PER_SLOT;
@@ -85,7 +88,7 @@ impl World {
         let (beacon, spec) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
         let network = NetworkRules::from_toml(&network_file(5, SECONDS_PER_SLOT)).unwrap();
         let rules = Arc::new(ChainRules::new(Arc::new(network), spec).unwrap());
-        let (dir, slashings) = (tempfile::tempdir().unwrap(), Arc::new(Slashings::new(is_on)));
+        let (dir, slashings) = (tempfile::tempdir().unwrap(), Arc::new(Slashings::new(holds_until_release)));
         let vault = Vault::open(HistoryDb::open(dir.path()).unwrap(), Arc::clone(&rules)).unwrap();
         slashings.keep_brakes_in(&Arc::new(vault));
         let ours = Arc::new(Mutex::new(ours(&[])));
@@ -127,7 +130,10 @@ impl World {
         SignedMessage {
             signers: signers.iter().copied().map(ValidatorIndex).collect(),
             message: Slashable::Attestation(data),
-            signature: bls::sign(&secret(by), Message::Attestation(data).signing_root(&self.rules)),
+            signature: bls::sign(
+                &secret(by),
+                Signable::Attestation(data).signing_root(data.slot, &self.rules),
+            ),
         }
     }
 
@@ -147,7 +153,10 @@ impl World {
                 state_root: Root::ZERO,
                 body_root: Root::repeat_byte(body),
             };
-            let signature = bls::sign(&secret(number(by)), Message::Block(message).signing_root(&self.rules));
+            let signature = bls::sign(
+                &secret(number(by)),
+                Signable::Block(message).signing_root(message.slot, &self.rules),
+            );
             json!({ "message": message, "signature": signature })
         });
         json!({ "signed_header_1": first, "signed_header_2": second })
@@ -373,7 +382,13 @@ async fn a_flood_of_forgeries_silences_its_node_and_no_other() {
     until("the brake is engaged", async || world.braked()[0]).await;
     assert_eq!(
         world.slashings.brakes(),
-        [SlashingPause { owner: OWNER, validator: key(1), is_released: false, until: None }]
+        [SlashingPause {
+            owner: OWNER,
+            validator: key(1),
+            is_released: false,
+            until: None,
+            double_vote: None
+        }]
     );
 }
 
@@ -433,8 +448,8 @@ async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_oth
 
 #[tokio::test]
 async fn without_a_doubt_all_are_asked_about_once_an_epoch_but_never_the_only_node() {
-    for (nodes, is_on, questions) in [(2, true, 1), (2, false, 1), (1, true, 0)] {
-        let (world, mut rounds) = (World::start(nodes, is_on).await, PollState::default());
+    for (nodes, holds_until_release, questions) in [(2, true, 1), (2, false, 1), (1, true, 0)] {
+        let (world, mut rounds) = (World::start(nodes, holds_until_release).await, PollState::default());
         for _ in 0..2 {
             world.watch.poll(&mut rounds).await;
         }

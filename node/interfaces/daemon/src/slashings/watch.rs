@@ -1,9 +1,9 @@
 //! The task that receives slashings and accepts them once proven: by their signatures, or by two beacon
 //! nodes.
 //!
-//! Two loops run concurrently. One verifies slashings from events and blocks. The other polls every beacon
-//! node for validators that were accused or have a slashed status, and once an epoch for all. It reads past
-//! blocks for missed slashings.
+//! Three loops run concurrently. One verifies slashings from events and blocks. One polls every beacon node
+//! for validators that were accused or have a slashed status, and once an epoch for all. It reads past blocks
+//! for missed slashings. The third proves [double votes](super::double_votes).
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use types::{Address, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 
 use super::Slashings;
+use super::double_votes::ProofState;
 use super::proof::{self, Verdict};
 use super::second_opinion::SecondOpinion;
 use crate::node::RunningNode;
@@ -35,7 +36,7 @@ const SUSPECT_EPOCHS: u64 = 2;
 /// slashing. Beyond it, the accused are only polled, so a flood of forgeries delays no other source.
 /// Slashings without co-signers have their own budget: they can be proven while others lack a second beacon
 /// node.
-const BUDGET: usize = 1 << 18;
+pub(super) const BUDGET: usize = 1 << 18;
 /// Minimum budget cost of one slashing.
 pub(super) const MIN_COST: usize = BUDGET / 64;
 /// Timeout of one block search, in slots.
@@ -80,10 +81,10 @@ pub(super) struct PollState {
 }
 
 pub(super) struct Watch {
-    beacon: BeaconNodes,
-    clock: SlotClock,
-    slashings: Arc<Slashings>,
-    ours: Box<dyn Fn() -> Vec<OwnValidator> + Send + Sync>,
+    pub beacon: BeaconNodes,
+    pub clock: SlotClock,
+    pub slashings: Arc<Slashings>,
+    pub ours: Box<dyn Fn() -> Vec<OwnValidator> + Send + Sync>,
     /// False while another machine of the standby group is active.
     may_write: Box<dyn Fn() -> bool + Send + Sync>,
     /// Locked before [`Slashings::found`] where both are needed.
@@ -95,6 +96,7 @@ pub(super) struct Watch {
 pub(crate) async fn run(node: Arc<RunningNode>, clock: SlotClock, stop: CancellationToken) -> Result<()> {
     let (beacon, slashings, member) =
         (node.beacon.clone(), Arc::clone(&node.slashings), node.standby.clone());
+    let overview = Arc::clone(&node.overview);
     let ours = move || {
         let Some((known, overview)) = node.known.load_full().zip(node.overview.load_full()) else {
             return Vec::new();
@@ -111,9 +113,18 @@ pub(crate) async fn run(node: Arc<RunningNode>, clock: SlotClock, stop: Cancella
             sleep(watch.slot()).await;
         }
     };
+    let prove = async {
+        let mut state = ProofState::default();
+        let take = || overview.load().as_ref()?.take_double_vote();
+        loop {
+            watch.prove_double_votes(&mut state, take, watch.clock.epoch()).await;
+            sleep(watch.clock.times().slashings_cache()).await;
+        }
+    };
     tokio::select! {
         () = stop.cancelled() => Ok(()),
         () = ask => Ok(()),
+        () = prove => Ok(()),
         () = watch.receive() => anyhow::bail!("slashings are not heard any more: restart the node, and report this with the log"),
     }
 }
@@ -146,6 +157,21 @@ fn has_co_signers(slashing: &Slashing, ours: &OwnByIndex) -> bool {
     slashing.messages().iter().flat_map(|one| &one.signers).any(|index| !ours.contains_key(index))
 }
 
+pub(super) fn log_engaged(validator: PublicKeyBytes, owner: Address, until: Option<Epoch>) {
+    let owner = format!("{owner:#x}");
+    if let Some(epoch) = until {
+        tracing::error!(
+            %validator, owner,
+            "slashing brake engaged: this owner's validators sign no attestations or blocks here; those that stay silent resume in epoch {epoch}"
+        );
+    } else {
+        tracing::error!(
+            %validator, owner,
+            "slashing brake engaged: this owner's validators sign no attestations or blocks here until `capstan release-brake OWNER`"
+        );
+    }
+}
+
 impl Watch {
     pub(super) fn new(
         beacon: BeaconNodes,
@@ -170,7 +196,16 @@ impl Watch {
         self.clock.times().slot()
     }
 
-    fn is_recent(&self, epoch: Epoch) -> bool {
+    pub(super) fn epoch_length(&self) -> Duration {
+        self.slot().saturating_mul(u32::try_from(self.clock.rules().network.slots_per_epoch()).unwrap_or(1))
+    }
+
+    /// The first epoch after a pause that begins now; `None` if only a release ends it.
+    pub(super) fn end_of_new_pause(&self) -> Option<Epoch> {
+        (!self.slashings.holds_until_release).then(|| operator::end_of_pause(self.clock.epoch()))
+    }
+
+    pub(super) fn is_recent(&self, epoch: Epoch) -> bool {
         epoch.saturating_add(RECENT_EPOCHS) >= self.clock.epoch()
     }
 
@@ -235,13 +270,13 @@ impl Watch {
     ) -> Verdict {
         let chain = Arc::clone(self.clock.rules());
         let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, &chain));
-        let epoch = self.slot().saturating_mul(u32::try_from(chain.network.slots_per_epoch()).unwrap_or(1));
         let key = |index| ours.get(&index).map(|one| one.key);
         // Whoever is alerted must know that a single beacon node could have forged this.
         let is_one_word = self.beacon.witnesses_needed() == 1 && has_co_signers(&heard.slashing, ours);
         let proof = if is_one_word { "signatures, under the only beacon node's keys" } else { "signatures" };
         let verdict =
-            timeout(epoch, proof::judge(Arc::clone(&heard.slashing), key, &self.beacon, chain)).await;
+            timeout(self.epoch_length(), proof::judge(heard.slashing.messages(), key, &self.beacon, chain))
+                .await;
         let verdict = verdict.unwrap_or(Verdict::Open);
         let source = heard.node.as_ref().map_or("a block", |(_, name)| name.as_str());
         let (validator, validators) = (accused.first().map(|one| one.key.to_string()), accused.len());
@@ -290,38 +325,30 @@ impl Watch {
     /// Reports a slashing, and engages the brake if it is recent.
     fn accept_slashing(&self, OwnValidator { key, owner, .. }: &OwnValidator, is_recent: bool, proof: &str) {
         let vault = self.slashings.vault.get().filter(|_| is_recent);
-        let until = (!self.slashings.holds_until_release).then(|| operator::end_of_pause(self.clock.epoch()));
+        let until = self.end_of_new_pause();
         let has_engaged = vault.is_some_and(|vault| vault.pause_owner(*owner, *key, until));
         let mut found = self.slashings.found.lock();
         found.unconfirmed.remove(key);
         let before = found.proven.get(key).copied();
         found.proven.insert(*key, is_recent || before == Some(true));
         drop(found);
-        let owner = format!("{owner:#x}");
+        let address = format!("{owner:#x}");
         if is_recent && before != Some(true) {
             tracing::error!(
-                validator = %key, owner, proof,
+                validator = %key, owner = address, proof,
                 "slashing proven: this validator's key and the owner's other keys may be signing elsewhere; notify the owner and the committee now"
             );
         } else if before.is_none() {
-            tracing::info!(validator = %key, owner, proof, "a validator was slashed long ago: that engages no brake");
+            tracing::info!(validator = %key, owner = address, proof, "a validator was slashed long ago: that engages no brake");
         }
-        if let Some(epoch) = until.filter(|_| has_engaged) {
-            tracing::error!(
-                validator = %key, owner,
-                "slashing brake engaged: this owner's validators sign no attestations or blocks here; those that stay silent resume in epoch {epoch}"
-            );
-        } else if has_engaged {
-            tracing::error!(
-                validator = %key, owner,
-                "slashing brake engaged: this owner's validators sign no attestations or blocks here until `capstan release-brake OWNER`"
-            );
+        if has_engaged {
+            log_engaged(*key, *owner, until);
         }
         self.slashings.news.notify_one();
     }
 
     /// Saves the brakes. A standby machine loads its group's instead, and keeps its own until it is active.
-    async fn save(&self) -> Result<()> {
+    pub(super) async fn save(&self) -> Result<()> {
         let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
         let may_write = (self.may_write)();
         Ok(spawn_blocking(
@@ -383,8 +410,8 @@ impl Watch {
     /// So all are polled once an epoch.
     fn validators_to_poll(&self, asked: &mut PollState) -> HashMap<PublicKeyBytes, OwnValidator> {
         let mut ours: HashMap<_, _> = (self.ours)().into_iter().map(|one| (one.key, one)).collect();
-        let braked: HashSet<_> =
-            self.slashings.brakes().iter().map(|brake| (brake.owner, brake.validator)).collect();
+        let for_slashings = self.slashings.brakes().into_iter().filter(|brake| brake.double_vote.is_none());
+        let braked: HashSet<_> = for_slashings.map(|brake| (brake.owner, brake.validator)).collect();
         let (now, mut suspects, mut found) =
             (self.clock.epoch(), self.suspects.lock(), self.slashings.found.lock());
         found.proven.retain(|key, _| ours.contains_key(key));

@@ -18,7 +18,7 @@ use beacon::Bid;
 use duty::Warning;
 use journal::{DutyRecord, DutyRole, Figures, Inclusion, Outcome};
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Root, Slot, ValidatorDuty, ValidatorIndex};
+use types::{CommitteeIndex, Root, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
 
 use crate::ledger::LedgerEntry;
 use crate::ledger::canonical_chain::CanonicalChain;
@@ -45,6 +45,7 @@ pub(crate) struct BlockAttestation {
     /// The beacon committees whose aggregation bits are concatenated in `bits`.
     pub committees: Vec<CommitteeIndex>,
     pub bits: Vec<bool>,
+    pub signature: SignatureBytes,
 }
 
 /// The members of each beacon committee of one slot on the canonical chain, by committee index.
@@ -112,7 +113,10 @@ impl BlockAttestation {
 }
 
 /// Returns the validators of the beacon committee with this index.
-fn committee_members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<ValidatorIndex>> {
+pub(super) fn committee_members(
+    committees: &Committees,
+    index: CommitteeIndex,
+) -> Option<&Vec<ValidatorIndex>> {
     committees.get(usize::try_from(index.get()).ok()?)
 }
 

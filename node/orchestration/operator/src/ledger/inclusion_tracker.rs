@@ -2,7 +2,7 @@
 //!
 //! An orphaned proposal is reported sooner, once [`LOST_AFTER_BLOCKS`] blocks have been built without it. For
 //! an included proposal, [`payloads`] checks that the chain has its payload too, and [`payments`] who
-//! received the fees.
+//! received the fees. [`double_votes`] looks in the same blocks for attestations of a second signer.
 //!
 //! This work is the first to be skipped under load: blocks are checked one at a time, and no duty waits for
 //! it.
@@ -11,6 +11,7 @@
 //! head. Older blocks are skipped and counted, and the affected duties get a warning. Beacon committees are
 //! cached for the [`CACHED_COMMITTEE_SLOTS`] slots that were fetched last.
 
+mod double_votes;
 mod payloads;
 mod payments;
 
@@ -20,7 +21,7 @@ use std::sync::Arc;
 
 use beacon::{Aggregate, BeaconNodes, BlockVotes, Payout};
 use duty::Warning;
-use journal::{DutyLog, DutyRecord, DutyRole, Outcome};
+use journal::{DutyLog, DutyRecord, DutyRole, LogError, Outcome, Selection};
 use tokio::sync::watch;
 use types::beacon::AttestationElectra;
 use types::preset::{ByPreset, Preset};
@@ -118,6 +119,7 @@ impl From<Aggregate> for BlockAttestation {
                 data: attestation.data,
                 committees: vec![attestation.data.index],
                 bits: attestation.aggregation_bits.iter().collect(),
+                signature: attestation.signature,
             },
             Aggregate::Electra(ByPreset::Mainnet(attestation)) => from_electra(&attestation),
             Aggregate::Electra(ByPreset::Minimal(attestation)) => from_electra(&attestation),
@@ -133,6 +135,7 @@ fn from_electra<P: Preset>(attestation: &AttestationElectra<P>) -> BlockAttestat
         data: attestation.data,
         committees: committees.map(|(index, _)| index).collect(),
         bits: attestation.aggregation_bits.iter().collect(),
+        signature: attestation.signature,
     }
 }
 
@@ -149,6 +152,7 @@ pub(crate) struct InclusionTracker<B> {
     /// The records of duties up to this slot have been finalized.
     closed: Option<Slot>,
     unchecked: payments::UncheckedPayments,
+    search: double_votes::DoubleVoteSearch,
 }
 
 impl<B: BlockSource> InclusionTracker<B> {
@@ -163,6 +167,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             committees: VecDeque::new(),
             closed: None,
             unchecked: payments::UncheckedPayments::new(),
+            search: double_votes::DoubleVoteSearch::default(),
         }
     }
 
@@ -173,6 +178,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         journal: JournalWriter,
         log: DutyLog,
     ) {
+        self.restore_votes(log.clone(), self.clock.slot()).await;
         // Read when the next slot begins, so that it also has a proposal of the slot of the start.
         let mut unread = Some(log);
         loop {
@@ -197,6 +203,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                     }
                 }
             }
+            self.search_double_votes().await;
         }
     }
 
@@ -225,6 +232,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                 self.drops.add(DropReason::BlockNotSeen, gap.saturating_sub(seen));
             }
             self.window.reset_to_block(oldest.slot, oldest.root);
+            self.forget_committees();
             self.check_block(oldest).await;
         }
         for block in new.iter().rev() {
@@ -236,6 +244,9 @@ impl<B: BlockSource> InclusionTracker<B> {
                 }
                 InsertOutcome::Known | InsertOutcome::Orphan => {}
             }
+        }
+        if before.is_none() {
+            self.read_blocks_before(oldest).await;
         }
     }
 
@@ -254,6 +265,7 @@ impl<B: BlockSource> InclusionTracker<B> {
 
     /// Checks the newest canonical block for the inclusion of our duties.
     async fn check_block(&mut self, block: &Block) {
+        self.search.add_block(block);
         let recent = self.includable_slots(block.slot);
         let attested = block.attestations.iter().map(|attestation| attestation.data.slot.get());
         let mut slots: BTreeSet<u64> = attested.filter(|slot| recent.contains(slot)).collect();
@@ -294,10 +306,14 @@ impl<B: BlockSource> InclusionTracker<B> {
             .iter()
             .any(|attestation| attestation.data.slot == slot && attestation.needs_committee_sizes());
         is_needed &= self.cached_committees(slot).is_none();
-        if is_needed
-            && self.ledger.has_unincluded_attestation(slot)
-            && let Some(committees) = self.blocks.fetch_committees(slot).await
-        {
+        if is_needed && self.ledger.has_unincluded_attestation(slot) {
+            self.fetch_committees(slot).await;
+        }
+    }
+
+    /// Fetches the beacon committees of `slot` into the cache, if a beacon node gives them.
+    async fn fetch_committees(&mut self, slot: Slot) {
+        if let Some(committees) = self.blocks.fetch_committees(slot).await {
             // Evict the beacon committees that were fetched longest ago, rather than those of the oldest
             // slot. An old slot's committees are still needed while blocks include late attestations for it.
             self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
@@ -310,11 +326,16 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.committees.iter().find(|(of, _)| *of == slot).map(|(_, committees)| committees)
     }
 
+    /// For a new branch, which may have shuffled the beacon committees differently.
+    fn forget_committees(&mut self) {
+        self.committees.clear();
+        self.search.forget_seats();
+    }
+
     /// Marks duties as not included if the blocks that included them were reorged out. `from` is the first
     /// reorged slot.
     fn revert_inclusions(&mut self, from: Slot) {
-        // The new branch may have shuffled the beacon committees differently.
-        self.committees.clear();
+        self.forget_committees();
         let Some(tip) = self.window.tip_slot() else { return };
         let first = from.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
@@ -361,6 +382,16 @@ impl<B: BlockSource> InclusionTracker<B> {
         let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));
         self.window.is_known_since(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
     }
+}
+
+/// Reads the journal's records of one role in these slots, but for those of a retired contract.
+fn read_records(log: &DutyLog, role: DutyRole, slots: &[Slot]) -> Result<Vec<DutyRecord>, LogError> {
+    let selection = Selection { roles: [role].into(), ..Selection::default() };
+    let mut records = Vec::new();
+    for slot in slots {
+        records.extend(log.select(*slot, &selection)?.into_iter().filter(|record| !record.retired_contract));
+    }
+    Ok(records)
 }
 
 /// Returns `true` if the duty record has the warning that its block was submitted but is not canonical.

@@ -86,10 +86,27 @@ fn readiness_carries_the_codes_of_its_obstacles_and_older_events_still_fit() {
 fn a_brake_and_its_release_are_reported_once_each() {
     let (mut journal, validator) = (Journal::new(), types::PublicKeyBytes([1; 48]));
     for is_released in [false, false, true, true] {
-        let brake = crate::sources::Brake { owner: Address::ZERO, validator, is_released };
+        let brake =
+            crate::sources::Brake { owner: Address::ZERO, validator, double_vote_epoch: None, is_released };
         journal.log.report_brakes(OperatorId(1), &[brake]).unwrap();
         journal = journal.restarted();
         assert_eq!(journal.kinds(), ["brake.engaged", "brake.released"][..=usize::from(is_released)]);
     }
+    assert_eq!(schema_problem(&journal.all()), "");
+}
+
+#[test]
+fn each_pause_for_a_double_vote_has_its_own_events() {
+    let journal = Journal::new();
+    for (epoch, is_released) in [(10, false), (10, true), (20, false), (20, false)] {
+        let brake = crate::sources::Brake {
+            owner: Address::ZERO,
+            validator: types::PublicKeyBytes([1; 48]),
+            double_vote_epoch: Some(types::Epoch(epoch)),
+            is_released,
+        };
+        journal.log.report_brakes(OperatorId(1), &[brake]).unwrap();
+    }
+    assert_eq!(journal.kinds(), ["brake.engaged", "brake.released", "brake.engaged"]);
     assert_eq!(schema_problem(&journal.all()), "");
 }

@@ -203,6 +203,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         rounds: [(g.round(), span)].into(),
         included: Some(included),
         warnings: vec!["warning".to_owned()],
+        attestation_data_root: None,
         block: None,
         signed_preferences: Vec::new(),
         retired_contract: false,

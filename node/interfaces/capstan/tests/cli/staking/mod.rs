@@ -8,6 +8,7 @@ mod bulk;
 mod calls;
 mod checkpoints;
 mod clients;
+mod double_vote;
 mod fate;
 mod from_checkpoint;
 mod gaps;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use beacon::{Attestations, BeaconError, BeaconNodes, Call};
-use duty::{CommitteeSubmission, Input, SignedObject, SigningObject};
+use duty::{CommitteeSubmission, Input, SignedObject};
 use futures::future::join_all;
 use ssz::BitList;
 use types::beacon::{Attestation, SingleAttestation, SyncCommitteeMessage};
-use types::{BeaconRole, ChainRules, RunnerRole, Slot};
+use types::{BeaconRole, ChainRules, RunnerRole, Signable, Slot};
 
 use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
@@ -40,7 +40,8 @@ impl EffectExecutor {
         for duty in &duties {
             self.context.ledger.update_record(id.slot, *duty, |record| record.micros.submit_start = now);
         }
-        self.context.guards.watch.record_attestations(&submission, self.context.clock.epoch_of(id.slot));
+        self.context.doppelganger.record_attestations(&submission, self.context.clock.epoch_of(id.slot));
+        self.context.ledger.record_committee_votes(&submission);
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
         let decided = Arc::clone(&self.decided);
         tokio::spawn(async move {
@@ -92,16 +93,12 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (number, request) in batch.into_iter().enumerate() {
         let Some(first) = request.0.first() else { continue };
-        let key = match first.object {
-            SigningObject::SyncMessage(head) => (true, head, None),
-            SigningObject::Attestation(data) => {
-                // Before Electra, use one request per SSV committee. The beacon node reports failures by
-                // index, and the conversion to the old format may drop an invalid attestation. In a shared
-                // request, that would shift the indices of other committees' attestations.
-                let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
-                (false, data.beacon_block_root, (!is_single).then_some(number))
-            }
-        };
+        let is_sync = matches!(first.object, Signable::SyncMessage(_));
+        // Before Electra, use one request per SSV committee. The beacon node reports failures by index, and
+        // the conversion to the old format may drop an invalid attestation. In a shared request, that would
+        // shift the indices of other committees' attestations.
+        let goes_alone = !is_sync && !rules.forks_at(first.duty.slot).beacon.has_electra_attestations();
+        let key = (is_sync, first.object.head_block_root(), goes_alone.then_some(number));
         groups.entry(key).or_default().push(request);
     }
     for group in groups.into_values() {
@@ -190,7 +187,7 @@ async fn send_attestations(
 
 /// Converts a signed attestation to the format that is submitted from Electra on.
 fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
-    let SigningObject::Attestation(data) = &object.object else { return None };
+    let Signable::Attestation(data) = &object.object else { return None };
     Some(SingleAttestation {
         committee_index: object.duty.committee_index,
         attester_index: object.duty.validator_index,
@@ -202,7 +199,7 @@ fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
 /// Converts a signed attestation to the format before Electra. Returns `None` if the validator's position in
 /// its beacon committee is invalid.
 fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
-    let SigningObject::Attestation(data) = &object.object else { return None };
+    let Signable::Attestation(data) = &object.object else { return None };
     let length = usize::try_from(object.duty.committee_length).ok()?;
     let mut aggregation_bits = BitList::with_capacity(length).ok()?;
     aggregation_bits.set(usize::try_from(object.duty.validator_committee_index).ok()?, true).ok()?;
@@ -211,7 +208,7 @@ fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
 
 /// Converts a signed sync committee message to the beacon API's type.
 fn to_sync_message(object: &SignedObject) -> Option<SyncCommitteeMessage> {
-    let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
+    let Signable::SyncMessage(beacon_block_root) = &object.object else { return None };
     Some(SyncCommitteeMessage {
         slot: object.duty.slot,
         beacon_block_root: *beacon_block_root,

@@ -1,10 +1,10 @@
 //! The slashing brake: the node follows its committee, and withholds the attestations and blocks of one
 //! owner.
 
-use duty::runner::{ShareSignRequest, SignTask, Signable};
-use duty::{SignRequest, SigningObject, SigningTask, Stage, WithholdReason};
-use types::Address;
+use duty::runner::{ShareSignRequest, SignTask};
+use duty::{SignRequest, Stage, WithholdReason};
 use types::beacon::{AttestationData, BeaconBlockHeader};
+use types::{Address, Signable};
 
 use super::observed::assert_withheld;
 use super::*;
@@ -46,7 +46,7 @@ async fn the_books_say_why_and_the_node_has_not_failed() {
     let world = braked().await;
     let (context, slot) = (Arc::clone(&world.context), world.slot);
     assert_withheld(world, WithholdReason::SlashingBrake, "slashing_brake", "braked").await;
-    assert_eq!(context.guards.results.summarise(slot, 8).failed_here, 0);
+    assert_eq!(context.monitors.results.summarise(slot, 8).failed_here, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -65,9 +65,9 @@ async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withho
     let (slot, signer) = (world.slot, &world.context.signer);
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own)), (NEIGHBOUR, neighbour())]));
     let data = AttestationData::of_vote(&world.beacon_vote(), slot, CommitteeIndex(0));
-    let objects = [SigningObject::Attestation(data), SigningObject::SyncMessage(data.beacon_block_root)];
+    let objects = [Signable::Attestation(data), Signable::SyncMessage(data.beacon_block_root)];
     let both = [VALIDATOR, NEIGHBOUR].into_iter().flat_map(|validator| {
-        objects.clone().map(|object| SigningTask {
+        objects.clone().map(|object| SignTask {
             validator,
             public_key: signers[&validator].validator,
             object,
@@ -99,6 +99,26 @@ async fn only_what_is_slashable_of_that_owner_is_withheld_until_the_release() {
     world.vault.load_shares(vec![armed], floor, vault::LoadReason::Anew).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [brake, None, brake, None]);
     assert_eq!(withheld(&world, NEIGHBOUR).await, [None; 4]);
-    world.vault.release_pauses(OWNER).unwrap();
+    world.vault.release_pauses(OWNER, Epoch(0)).unwrap();
     assert_eq!(withheld(&world, VALIDATOR).await, [None; 4]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_vote_is_the_committees_once_it_is_recombined_with_or_without_this_nodes_part() {
+    for mut world in [World::new().await, braked().await] {
+        let recorded =
+            |world: &World| world.context.ledger.slot_records(world.slot).unwrap()[0].attestation_data_root;
+        super::promise::run(&mut world).await;
+        assert_eq!(recorded(&world), None, "decided, and signed by this node at most");
+
+        let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
+        let root = types::Signable::Attestation(data).signing_root(world.slot, world.context.clock.rules());
+        let signature = duty::collector::SignatureId { validator: VALIDATOR, root };
+        let results =
+            vec![duty::RecombineResult { id: signature, result: Ok(types::SignatureBytes([1; 96])) }];
+        let input = Input::Recombined { stage: Stage::Post, results };
+        let id = world.id();
+        world.committee.open(CommitteeEvent::Answer { id, input }).await;
+        assert_eq!(recorded(&world), Some(types::TreeHash::tree_hash_root(&data)));
+    }
 }

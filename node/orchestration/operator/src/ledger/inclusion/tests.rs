@@ -56,6 +56,7 @@ fn attestation(committees: &[u64], length: usize, set: &[usize]) -> BlockAttesta
         data,
         committees: committees.iter().map(|index| CommitteeIndex(*index)).collect(),
         bits: (0..length).map(|place| set.contains(&place)).collect(),
+        signature: SignatureBytes([0; 96]),
     }
 }
 

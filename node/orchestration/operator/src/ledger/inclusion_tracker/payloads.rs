@@ -12,11 +12,14 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use duty::Warning;
-use journal::{DutyLog, DutyRecord, DutyRole, LogError, Outcome, PayloadLoss, PayloadState, Selection};
+use journal::{DutyLog, DutyRecord, DutyRole, Outcome, PayloadLoss, PayloadState};
 use tokio::task::spawn_blocking;
 use types::{Root, Slot};
 
-use super::{BlockSource, InclusionTracker, LOST_AFTER_BLOCKS, MAX_WALK_BACK_BLOCKS, flag_orphaned_proposal};
+use super::{
+    BlockSource, InclusionTracker, LOST_AFTER_BLOCKS, MAX_WALK_BACK_BLOCKS, flag_orphaned_proposal,
+    read_records,
+};
 use crate::clock::unix_micros;
 use crate::ledger::canonical_chain::CanonicalChain;
 use crate::ledger::inclusion::{self, Block};
@@ -76,7 +79,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         if slots.is_empty() {
             return;
         }
-        match spawn_blocking(move || read_proposals(&log, &slots)).await {
+        match spawn_blocking(move || read_records(&log, DutyRole::Proposer, &slots)).await {
             Ok(Ok(records)) => self.ledger.restore_proposals(records),
             Ok(Err(error)) => {
                 tracing::warn!(%error, "payloads from before the start are not checked: see `capstan rewards --by block`");
@@ -148,15 +151,6 @@ impl<B: BlockSource> InclusionTracker<B> {
 /// The slots whose proposals are judged at the start of the slot `now`.
 fn judged_slots(now: Slot) -> Range<u64> {
     now.saturating_sub(CanonicalChain::KEPT_SLOTS).get()..now.get()
-}
-
-fn read_proposals(log: &DutyLog, slots: &[Slot]) -> Result<Vec<DutyRecord>, LogError> {
-    let proposals = Selection { roles: [DutyRole::Proposer].into(), ..Selection::default() };
-    let mut records = Vec::new();
-    for slot in slots {
-        records.extend(log.select(*slot, &proposals)?.into_iter().filter(|record| !record.retired_contract));
-    }
-    Ok(records)
 }
 
 /// Records whether the block is on the chain, in case the tracker did not see it come or go.

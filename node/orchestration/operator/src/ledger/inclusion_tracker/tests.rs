@@ -1,5 +1,6 @@
 //! Chains of blocks against the ledger.
 
+mod double_votes;
 mod payloads;
 
 use std::collections::HashMap;
@@ -107,7 +108,8 @@ fn with_attestation(block: Block, committees: &[u64]) -> Block {
     let committees: Vec<_> = committees.iter().map(|index| CommitteeIndex(*index)).collect();
     let mut bits = vec![false; committees.len() * 2];
     bits[1] = true;
-    Block { attestations: vec![BlockAttestation { data, committees, bits }], ..block }
+    let signature = types::SignatureBytes([0; 96]);
+    Block { attestations: vec![BlockAttestation { data, committees, bits, signature }], ..block }
 }
 
 /// A ledger with a submitted attestation for each of these slots.
