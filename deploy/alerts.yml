@@ -290,7 +290,7 @@ groups:
           unless on (instance, job) (capstan_validator_slashed unless last_over_time(capstan_validator_slashed[1d] offset 1h))
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has stopped the validators of the owner {{ $labels.owner }} after a slashing"
+          summary: "{{ $labels.instance }} has stopped the validators of the owner {{ $labels.owner }} after a slashing or a double vote"
           description: "Have the owner stop whatever else signs with its keys. Then run `capstan release-brake {{ $labels.owner }}`."
           code: slashing_brake
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanslashingbrakeengaged'
@@ -532,6 +532,19 @@ groups:
           description: "It is no spare while it is behind. Check its peers and its execution client."
           code: beacon_node_behind
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodebehind'
+
+      # A failure is remembered for two epochs, which is less than these 15 minutes.
+      - alert: CapstanBeaconNodeFailing
+        expr: count_over_time(group without (call) (capstan_beacon_node_unanswered)[30m:1m]) > 15 and ignoring (call) capstan_beacon_node_unanswered
+        keep_firing_for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: >-
+            The beacon node {{ $labels.node }} of {{ $labels.instance }} does not answer:
+            {{- range printf "capstan_beacon_node_unanswered{instance=%q, job=%q, node=%q}" $labels.instance $labels.job $labels.node | query | sortByLabel "call" }} {{ .Labels.call }}{{ end }}
+          description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
+          code: beacon_node_failing
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodefailing'
 
       - alert: CapstanBeaconNodeWrongDate
         expr: capstan_beacon_node_wrong_date > 0
@@ -835,7 +848,7 @@ groups:
         expr: >-
           count_over_time(group without (fault, stops, urgency, is_obstacle, is_root) (capstan_cause{
             urgency="ticket", is_root="true",
-            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|wrong_date|outdated)|relay_failing|builders_missing|fee_recipients_refused|fork_ahead",
+            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|failing|no_events|wrong_date|outdated)|relay_failing|builders_missing|fee_recipients_refused|fork_ahead",
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause

@@ -166,6 +166,29 @@ tests:
           - { labels: '{alertname="CapstanBeaconNodeOtherBranch", node="fork"}', value: 1 }
           - { labels: '{alertname="CapstanBeaconNodeBehind", node="stalled"}', value: 1 }
 
+  - name: a half-dead beacon node is one ticket with its name and calls, and an unconfirmed spare pages nobody
+    interval: 1m
+    input_series:
+      - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="ill", call="attestation_data"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="ill", call="events"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="hiccup", call="validators"}', values: '_x28 1x12' }
+      - { series: 'capstan_beacon_node_standing{job="capstan", instance="a", node="spare", state="unconfirmed"}', values: '1x40' }
+    promql_expr_test:
+      - expr: 'count by (alertname, node, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanBeaconNodeFailing", node="ill", severity="ticket"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: CapstanBeaconNodeFailing
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: a, node: ill, severity: ticket }
+            exp_annotations:
+              summary: "The beacon node ill of a does not answer: attestation_data events"
+              description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
+              code: beacon_node_failing
+              runbook_url: file:///usr/share/doc/capstan/ALERTS.md#capstanbeaconnodefailing
+
   - name: a relay's outage is a ticket, and pages nobody as failed duties
     interval: 1m
     input_series:

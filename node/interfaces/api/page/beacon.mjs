@@ -8,10 +8,11 @@ import { count, plural, sentence } from "./words.mjs";
 const RELAYS = { working: "relay working", none: "no relay", failing: "relay failing" };
 
 /** @param {BeaconNode} one */
-const remarks = ({ not_ready_because: why, optimistic, standing, wrong_date_millis: date, is_left_out_at_fork, relay_problem, fee_recipients_refused: refused }) =>
+const remarks = ({ not_ready_because: why, optimistic, standing, unanswered = [], wrong_date_millis: date, is_left_out_at_fork, relay_problem, fee_recipients_refused: refused }) =>
   [
     why ?? (optimistic && "optimistic: its execution client has not verified the head"),
     standing === "other_branch" && "follows another branch, and is not used",
+    unanswered.length > 0 && `does not answer: ${unanswered.join(", ")}`,
     standing === "behind" && "lacks blocks that another beacon node has",
     is_left_out_at_fork && "lacks a scheduled fork, and is left out from then on",
     date != null && `its Date header is ${count(Math.abs(date))} ms ${date > 0 ? "behind" : "ahead"}`,
@@ -23,7 +24,7 @@ const remarks = ({ not_ready_because: why, optimistic, standing, wrong_date_mill
 function block(one, at) {
   const { name, not_ready_because: why, relay, version, head_slot: head, latency_micros: micros } = one;
   const said = remarks(one);
-  const state = why ? "not ready" : at === 0 ? "in use" : "ready";
+  const state = why ? "not ready" : one.unanswered?.length ? "answers in part" : at === 0 ? "in use" : "ready";
   // the block of the slot that has just begun is not there yet
   const behind = head != null && slotNow() - head > 1 ? `, ${plural(slotNow() - head, "slot")} behind` : "";
   const about = [version, head == null ? "no head seen" : `head at slot ${head}${behind}`, !why && micros != null && `answers in ${count(Math.ceil(micros / 1000))} ms`];

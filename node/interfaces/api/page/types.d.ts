@@ -62,6 +62,7 @@ export interface BeaconNode {
   optimistic?: boolean | null;
   wrong_date_millis?: number | null;
   standing?: string;
+  unanswered?: string[];
   is_left_out_at_fork?: boolean;
   relay: string;
   relay_problem?: string | null;

@@ -54,8 +54,16 @@ pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
     };
     let help = "The state of a beacon node's relay: 1 for one of working, none, failing and unknown";
     states("beacon_node_relay", help, &Relay::ALL.map(Relay::name), |node| node.relay.name());
-    let help = "How a beacon node's chain compares with the one in use: 1 for one of in_step, behind, other_branch and unknown";
+    let help = "How a beacon node's chain compares with the one in use: 1 for one of in_step, behind, other_branch, unconfirmed and unknown";
     states("beacon_node_standing", help, &Standing::ALL.map(Standing::name), |node| node.standing.name());
+    let unanswered = nodes.iter().enumerate().flat_map(|(place, node)| {
+        node.unanswered
+            .iter()
+            .map(move |call| (vec![("node", label(place, node)), ("call", call.clone())], 1_u64))
+    });
+    let help =
+        "1 for each kind of request that a beacon node keeps failing although it reports that it is synced";
+    gauges(registry, "beacon_node_unanswered", help, unanswered);
 }
 
 #[cfg(test)]

@@ -119,12 +119,12 @@ pub(crate) fn beacon_node_reasons(all: &beacon::Status) -> Vec<Reason> {
         reasons.push(obstacle);
         return reasons;
     }
-    // Outdated, optimistic and other-branch nodes already have a note.
+    // Nodes that are outdated, optimistic or left out already have a note.
     let spares = all
         .nodes
         .iter()
         .filter(is_down)
-        .filter(|node| node.standing != beacon::Standing::OtherBranch)
+        .filter(|node| node.left_out_because.is_none())
         .filter(|node| !node.is_awaited && node.outdated.is_none() && node.optimistic != Some(true));
     reasons.extend(spares.filter_map(|node| {
         Some(Reason::SpareBeaconNodeDown {
@@ -141,6 +141,8 @@ fn note_reason(Note { trouble, text: detail }: Note) -> Reason {
         Trouble::Optimistic => Reason::BeaconNodeOptimistic { detail },
         Trouble::Behind => Reason::BeaconNodeBehind { detail },
         Trouble::OtherBranch => Reason::BeaconNodeOtherBranch { detail },
+        Trouble::Unconfirmed => Reason::BeaconNodeUnconfirmed { detail },
+        Trouble::Failing => Reason::BeaconNodeFailing { detail },
         Trouble::WrongDate => Reason::BeaconNodeWrongDate { detail },
         Trouble::FutureBlock => Reason::BeaconNodeFutureBlock { detail },
         Trouble::NoEvents => Reason::BeaconNodeNoEvents { detail },

@@ -551,7 +551,7 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::BeaconNodeFailsDuties, C::DutiesFailing, C::RelayFailing], HELD_UP],
         says: ("the beacon node is slow: it took {millis} ms to answer"),
-        remedy: "Check its load and the way to it, or add a faster one to beacon.urls.",
+        remedy: "Check its load and the way to it, or list a faster one in beacon.urls.",
     }
     /// Duties are late, and the remote signer was measured to be slow.
     "signer_slow" SignerSlow { millis: u64 } => {
@@ -579,7 +579,7 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::RelayFailing]],
         says: ("duties fail at this node: {failures}. {advice}"),
-        remedy: "See the beacon node's log, and add another one to beacon.urls. `capstan duties --failed` has its answers.",
+        remedy: "See the logs of the beacon nodes. `capstan status` names what each does not answer, and `capstan duties --failed` has the answers.",
     }
     /// Recent attestations failed at the remote signer.
     "signer_fails_duties" SignerFailsDuties { failures: Failures, advice: String } => {
@@ -668,7 +668,7 @@ reasons! {
         says: ("slashed: {first}{}; the owner's keys may also be signing elsewhere, so notify the owner and the committee", and_more(*more)),
         remedy: "Tell the owner and the committee at once, and keep the output of `capstan report`.",
     }
-    /// After a slashing, nothing slashable is signed for an owner.
+    /// After a slashing or a double vote, nothing slashable is signed for an owner.
     "slashing_brake" SlashingBrake { owner: String, validators: usize, until: Option<u64> } => {
         is: Note, fault: Owner, stops: SomeDuties, urgency: Page, fitness: Eligible,
         explains: [],
@@ -677,7 +677,7 @@ reasons! {
             pluralize(*validators, "validator"),
             end_of_brake(owner, *until)
         ),
-        remedy: "Have the owner stop whatever else signs with its keys. Silent validators resume by themselves; with safety.slashing_brake, run `capstan release-brake OWNER`.",
+        remedy: "Have the owner stop whatever else signs with its keys. Silent validators resume by themselves; with safety.slashing_brake_release = \"manual\", run `capstan release-brake OWNER`.",
     }
     /// A validator is held, because somebody else signs for it.
     "second_signer" SecondSigner { first: u64, count: usize } => {
@@ -690,16 +690,16 @@ reasons! {
         ),
         remedy: "`capstan validators` names them. Have the owner stop the other client, or remove the validator. It signs here after two silent epochs.",
     }
-    /// A beacon node reports a slashing that nothing proves.
+    /// A beacon node reports a slashing or a double vote that nothing proves.
     "slashing_unconfirmed" SlashingUnconfirmed { first: String, count: usize } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: (
-            "slashing not confirmed, so it engages no brake: a beacon node reports it for {}, such as {first}, and neither signatures nor \
-             another beacon node prove it; check a block explorer and the beacon nodes",
+            "slashing not confirmed, so it engages no brake: a beacon node reports a slashing or a double vote of {}, such as {first}, \
+             and no second beacon node confirms it; check a block explorer and the beacon nodes",
             pluralize(*count, "validator")
         ),
-        remedy: "Look the validator up in a block explorer. If it is not slashed, replace that beacon node.",
+        remedy: "Search the log for `not confirmed`, and look the validator up in a block explorer. The proof of a double vote needs two working beacon nodes. Replace one whose report is wrong.",
     }
     /// A disk of the node has under a tenth free (at least 128 MiB, at most 2 GiB).
     "disk_low" DiskLow { disk: Disk } => {
@@ -770,6 +770,20 @@ reasons! {
         explains: [],
         says: ("{detail}"),
         remedy: "Find out which branch is valid, and list a node of that branch first in beacon.urls. See BEACON-NODES.md.",
+    }
+    /// One beacon node reports that it is synced, but leaves some requests unanswered.
+    "beacon_node_failing" BeaconNodeFailing { detail: String } => {
+        is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{detail}"),
+        remedy: "Check its log and any proxy in front of it, or restart it. Other beacon nodes answer in its place. See BEACON-NODES.md.",
+    }
+    /// The chain of one beacon node could not be compared with that of the one before it, so it is not used.
+    "beacon_node_unconfirmed" BeaconNodeUnconfirmed { detail: String } => {
+        is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{detail}"),
+        remedy: "Let both beacon nodes serve /eth/v1/beacon/headers. This is no sign of a split.",
     }
     /// One beacon node lacks blocks that another has.
     "beacon_node_behind" BeaconNodeBehind { detail: String } => {

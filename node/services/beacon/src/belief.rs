@@ -27,9 +27,11 @@ types::named_enum! {
         InStep => "in_step",
         /// On the chosen branch, but missing blocks.
         Behind => "behind",
-        /// On another branch, or not confirmed to be on the chosen one. None of its responses is used.
+        /// On another branch. None of its responses is used.
         OtherBranch => "other_branch",
-        /// Down, syncing or optimistic, or its head is in the future.
+        /// It gave new checkpoints, and its chain could not be compared. None of its responses is used.
+        Unconfirmed => "unconfirmed",
+        /// Down, failing, syncing or optimistic, or its head is in the future.
         Unknown => "unknown",
     }
 }
@@ -44,19 +46,40 @@ pub(crate) struct Report {
     pub syncing_head: Option<Slot>,
     /// Reachable, synced and not optimistic.
     pub is_serving: bool,
-    /// The last call succeeded.
+    /// It keeps failing such requests, so it counts as down. Its chain is still compared.
+    pub is_failing: bool,
+    /// The last call succeeded, and the last such request was answered in time.
     pub is_reliable: bool,
     /// Not far behind lately, so its pools are full.
     pub has_kept_up: bool,
 }
 
+impl Report {
+    const fn is_working(&self) -> bool {
+        self.is_serving && !self.is_failing
+    }
+
+    /// The slot of the head that counts. A failing node is not believed a head that it has not named.
+    fn counted_head(&self) -> Option<Slot> {
+        if self.is_failing { self.head.min(self.history.newest().map(|known| known.slot)) } else { self.head }
+    }
+
+    /// Whether the node reports a head that its history lacks. A report may be a slot old.
+    fn has_untold_head(&self) -> bool {
+        let Some(reported) = self.head.filter(|_| self.is_serving).or(self.syncing_head) else {
+            return false;
+        };
+        self.history.newest().is_none_or(|known| reported > known.slot || reported.next() < known.slot)
+    }
+}
+
 /// Whether two nodes count as being on different branches now.
 fn are_apart(reports: &[Report], branches: &Branches, pair: Pair) -> bool {
-    let is_serving = |node: NodeId| reports.get(node.0).is_some_and(|report| report.is_serving);
     match branches.tie(pair) {
         Tie::Together => false,
-        Tie::Unconfirmed => is_serving(pair.spare),
-        Tie::Skips => is_serving(pair.lead),
+        Tie::Skips => {
+            reports.get(pair.lead.0).is_some_and(|lead| lead.is_working() && !lead.has_untold_head())
+        }
         Tie::Split(_) => true,
     }
 }
@@ -66,10 +89,8 @@ fn are_apart(reports: &[Report], branches: &Branches, pair: Pair) -> bool {
 pub(crate) struct Belief {
     /// In `beacon.urls` order.
     reports: Vec<Report>,
-    /// For each node that is left out, its tie with a chosen one.
-    left_out: Vec<Option<Tie>>,
-    /// Whether a node is left out only because it has not shown its branch since a start or reload.
-    is_unheard: Vec<bool>,
+    /// The standing of each node that is left out.
+    left_out: Vec<Option<Standing>>,
     agreement: usize,
     slots_per_epoch: u64,
     horizon: Slot,
@@ -95,29 +116,34 @@ impl Belief {
             }
         }
         let nodes = || (0..reports.len()).map(NodeId);
-        let head_of = |node: NodeId| reports.get(node.0)?.head;
-        let parting = |one: NodeId, other: NodeId| {
+        let head_of = |node: NodeId| reports.get(node.0)?.counted_head();
+        let is_apart = |one: NodeId, other: NodeId| {
             let pair = Pair { lead: one.min(other), spare: one.max(other) };
-            are_apart(&reports, branches, pair).then(|| branches.tie(pair))
+            are_apart(&reports, branches, pair)
         };
         // A first node that has no head since the start still speaks for the branch that was recorded.
         let voices = |one: NodeId| {
-            let agrees = |other: NodeId| head_of(other).is_some() && parting(one, other).is_none();
-            nodes().filter(|other| *other == one || agrees(*other)).count()
+            nodes()
+                .filter(|other| *other == one || head_of(*other).is_some() && !is_apart(one, *other))
+                .count()
         };
-        let mut by_precedence: Vec<_> = nodes().collect();
+        let mut by_precedence: Vec<_> = nodes().filter(|node| branches.is_confirmed(*node)).collect();
         by_precedence.sort_by_cached_key(|node| voices(*node) < agreement);
         let mut chosen = Vec::new();
         for node in by_precedence {
-            if chosen.iter().all(|other| parting(node, *other).is_none()) {
+            if !chosen.iter().any(|other| is_apart(node, *other)) {
                 chosen.push(node);
             }
         }
         let head = chosen.iter().filter_map(|node| head_of(*node)).max();
-        let left_out = nodes().map(|node| chosen.iter().find_map(|other| parting(node, *other))).collect();
-        let is_unheard =
-            nodes().map(|node| head_of(node).is_none() && !branches.has_compared(node)).collect();
-        Self { reports, left_out, is_unheard, agreement, slots_per_epoch, horizon, head }
+        let left_out = |(node, report): (NodeId, &Report)| match chosen.iter().any(|one| is_apart(node, *one))
+        {
+            true if report.head.is_some() || branches.has_compared(node) => Some(Standing::OtherBranch),
+            _ if chosen.contains(&node) => None,
+            _ => Some(if report.is_serving { Standing::Unconfirmed } else { Standing::Unknown }),
+        };
+        let left_out = nodes().zip(&reports).map(left_out).collect();
+        Self { reports, left_out, agreement, slots_per_epoch, horizon, head }
     }
 
     /// The slot of the chosen head.
@@ -127,51 +153,41 @@ impl Belief {
 
     /// Compares a beacon node with the chosen chain up to `slot`. Later blocks may still be on their way.
     pub fn standing(&self, node: NodeId, slot: Slot) -> Standing {
-        match self.serving_head(node) {
-            _ if self.is_other_branch(node) && self.is_unheard.get(node.0) != Some(&true) => {
-                Standing::OtherBranch
-            }
+        self.left_out.get(node.0).copied().flatten().unwrap_or_else(|| match self.working_head(node) {
             None => Standing::Unknown,
             head if head >= self.head.min(Some(slot)) => Standing::InStep,
             Some(_) => Standing::Behind,
-        }
+        })
     }
 
-    pub fn is_other_branch(&self, node: NodeId) -> bool {
+    pub fn is_left_out(&self, node: NodeId) -> bool {
         self.left_out.get(node.0).is_some_and(Option::is_some)
     }
 
-    /// Whether a node is left out only because its chain could not be compared.
-    pub fn is_unconfirmed(&self, node: NodeId) -> bool {
-        self.left_out.get(node.0) == Some(&Some(Tie::Unconfirmed))
-    }
-
-    fn is_serving(&self, node: NodeId) -> bool {
-        self.reports.get(node.0).is_some_and(|report| report.is_serving)
+    fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.reports.len()).map(NodeId)
     }
 
     /// The newest head that `agreement` nodes of the chosen branch have reached.
     fn agreed_head(&self) -> Option<Slot> {
-        let mut heads: Vec<_> =
-            (0..self.reports.len()).filter_map(|place| self.report(NodeId(place))?.head).collect();
+        let mut heads: Vec<_> = self.nodes().filter_map(|node| self.report(node)?.counted_head()).collect();
         heads.sort_unstable();
         heads.into_iter().nth_back(self.agreement.saturating_sub(1))
     }
 
     /// The event of the chosen head, if a node has sent one.
     fn head_event(&self) -> Option<&Head> {
-        let mut events =
-            (0..self.reports.len()).filter_map(|place| self.report(NodeId(place))?.history.event());
+        let mut events = self.nodes().filter_map(|node| self.report(node)?.history.event());
         events.find(|event| Some(event.slot) == self.head)
     }
 
-    /// `None` for a node on another branch.
+    /// `None` for a node that is left out.
     fn report(&self, node: NodeId) -> Option<&Report> {
-        self.reports.get(node.0).filter(|_| !self.is_other_branch(node))
+        self.reports.get(node.0).filter(|_| !self.is_left_out(node))
     }
 
-    fn serving_head(&self, node: NodeId) -> Option<Slot> {
-        self.report(node).filter(|report| report.is_serving)?.head
+    fn working_head(&self, node: NodeId) -> Option<Slot> {
+        self.report(node).filter(|report| report.is_working())?.head
     }
 }
 

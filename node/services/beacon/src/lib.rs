@@ -13,6 +13,8 @@
 //!   state (`relay`).
 //! * One rule decides which node to trust, for every read (`belief`). Among nodes with the same head, a score
 //!   gives the order (`score`). A chain split is confirmed by requests, and kept on disk (`splits`).
+//! * A node that leaves a kind of call unanswered counts as down for it, however well its sync report looks
+//!   (`routes`, `exchange`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial rejections are
 //!   reported item by item (`broadcast`), and a batch that is rejected as a whole is retried in parts
 //!   (`parts`).
@@ -67,6 +69,7 @@ pub use node::agreement::Expectations;
 pub use node::forks::{ForkNotice, ForkProblem, LAST_KNOWN_FORK};
 pub use node::relay::RelayState;
 pub use node::requests::RequestKind;
+pub use node::routes::Unanswered;
 pub use node::score::Score;
 pub use node::set::{NodeSet, ReplaceError};
 pub use node::settings::{MAX_NODES, Settings};

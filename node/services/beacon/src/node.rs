@@ -2,6 +2,7 @@
 
 pub(crate) mod agreement;
 pub(crate) mod chain;
+mod exchange;
 pub(crate) mod forks;
 pub(crate) mod heads;
 pub(crate) mod health;
@@ -11,6 +12,7 @@ pub(crate) mod optimism;
 mod redial;
 pub(crate) mod relay;
 pub(crate) mod requests;
+pub(crate) mod routes;
 pub(crate) mod score;
 pub(crate) mod set;
 pub(crate) mod settings;
@@ -24,14 +26,17 @@ pub(crate) mod supervise;
 pub(crate) mod timekeeper;
 pub(crate) mod verdicts;
 
-use crate::http::call::Call;
+use crate::http::call::{Budgets, Call};
 use crate::http::error::{CallError, NodeName};
 use crate::http::event::NodeId;
 use crate::http::{Http, Reply, Request};
+use crate::node::exchange::Recorder;
 use crate::node::health::{Health, Identity};
 use crate::node::requests::{RequestKind, Requests};
+use crate::node::routes::{Routes, Unanswered};
 use crate::node::score::Score;
 use parking_lot::{Mutex, MutexGuard};
+use std::sync::Arc;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use types::Slot;
@@ -45,7 +50,9 @@ pub(crate) struct Node {
     pub place: u64,
     pub http: Http,
     pub requests: Requests,
+    budgets: Budgets,
     health: Mutex<Health>,
+    routes: Arc<Mutex<Routes>>,
     usable: watch::Sender<bool>,
     /// Notified when a call fails through the node's fault, so that its supervisor probes it at once.
     pub trouble: Notify,
@@ -62,7 +69,9 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub fn new(id: NodeId, name: NodeName, place: u64, http: Http) -> Self {
+    pub fn new(id: NodeId, name: NodeName, place: u64, http: Http, budgets: Budgets) -> Self {
+        // Two epochs, since a node with one validator makes a duty's calls only once in an epoch.
+        let routes = Arc::new(Mutex::new(Routes::new(budgets.keep_up.saturating_mul(2))));
         let health = Mutex::new(Health::default());
         Self {
             id,
@@ -70,7 +79,9 @@ impl Node {
             place,
             http,
             requests: Requests::default(),
+            budgets,
             health,
+            routes,
             usable: watch::Sender::new(false),
             trouble: Notify::new(),
             forgot: Notify::new(),
@@ -84,6 +95,23 @@ impl Node {
     /// Locks the health state. Hold it only briefly, never across an await.
     pub fn health(&self) -> MutexGuard<'_, Health> {
         self.health.lock()
+    }
+
+    /// Locks the results of recent calls. Hold them only briefly, never across an await.
+    pub fn routes(&self) -> MutexGuard<'_, Routes> {
+        self.routes.lock()
+    }
+
+    /// Whether the node counts as down for `call`. One that gives no attestation data does so for every call.
+    pub fn is_failing(&self, call: Call) -> bool {
+        let routes = self.routes();
+        routes.fails(call) || routes.fails(Call::AttestationData)
+    }
+
+    /// The calls that the node leaves unanswered although its sync report looks well.
+    pub fn unanswered(&self) -> Vec<Unanswered> {
+        let looks_well = self.health().verified_head().is_some();
+        if looks_well { self.routes().unanswered() } else { Vec::new() }
     }
 
     /// The penalty score; lower is better.
@@ -121,7 +149,14 @@ impl Node {
         read: impl FnOnce(&Reply) -> Result<T, CallError>,
     ) -> Result<T, CallError> {
         let started = Instant::now();
-        let result = match self.http.send(request, deadline).await {
+        let recorder = Recorder {
+            routes: Arc::clone(&self.routes),
+            call,
+            is_optional: request.is_optional,
+            started,
+            patience: self.budgets.patience(call),
+        };
+        let result = match exchange::send(&self.http, request, deadline, &recorder).await {
             // Parse errors may quote secrets.
             Ok(reply) => match read(&reply) {
                 Err(CallError::Malformed(why)) => Err(CallError::Malformed(self.http.hide(&why))),
@@ -129,6 +164,7 @@ impl Node {
             },
             Err(error) => Err(error),
         };
+        recorder.record(result.as_ref().err(), Routes::note_answer);
         let status =
             |error: &CallError| if let CallError::Status { status, .. } = error { *status } else { 0 };
         let kind = RequestKind {
@@ -150,9 +186,7 @@ impl Node {
     /// Records a failure, if it is the node's fault, and wakes its supervisor.
     pub fn note_failure(&self, call: Call, error: &CallError) {
         let is_answer = matches!(error, CallError::Status { .. });
-        // No duty needs these, and they are slow on healthy nodes too.
-        let is_needed = !matches!(call, Call::Stakes | Call::Earnings | Call::Payout | Call::SyncCommittee);
-        if is_needed && error.blames_node() && !(is_answer && call.is_refused_with_any_status()) {
+        if call.is_needed() && error.blames_node() && !(is_answer && call.is_refused_with_any_status()) {
             self.health().note_failure(format!("{call}: {error}"));
             self.trouble.notify_one();
         }

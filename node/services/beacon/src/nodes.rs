@@ -188,9 +188,9 @@ impl BeaconNodes {
     /// The status of every node, for readiness, status pages and metrics.
     #[must_use]
     pub fn status(&self) -> Status {
-        let belief = self.belief(None);
+        let belief = self.members().belief(self.supervision());
         let nodes: Vec<NodeStatus> = self
-            .ordered(&belief)
+            .ordered(Call::AttestationData, &belief)
             .into_iter()
             .chain(self.all().iter().filter(|node| !self.supervision().may_ask(node)).cloned())
             .map(|node| NodeStatus::of(&node, &belief, self.supervision()))
@@ -202,7 +202,7 @@ impl BeaconNodes {
     /// Samples each usable beacon node's clock until [`NodeStatus::clock`] has an estimate, for callers that
     /// cannot wait for duties to do that.
     pub async fn complete_clocks(&self) {
-        let nodes = self.ordered(&self.belief(None));
+        let nodes = self.usable(Call::Version).unwrap_or_default();
         futures::future::join_all(
             nodes.iter().map(|node| timekeeper::sample_until_known(self.budgets(), node)),
         )
@@ -252,7 +252,7 @@ impl BeaconNodes {
 
     /// The usable nodes, best first; at least one.
     pub(crate) fn usable(&self, call: Call) -> Result<Vec<Arc<Node>>> {
-        let nodes = self.ordered(&self.belief(None));
+        let nodes = self.ordered(call, &self.belief(call, None));
         if nodes.is_empty() { Err(self.no_usable_node(call)) } else { Ok(nodes) }
     }
 
@@ -356,8 +356,8 @@ impl BeaconNodes {
         Ok(Epoch(slot.0.checked_div(slots_per_epoch).unwrap_or_default()))
     }
 
-    fn belief(&self, horizon: Option<Slot>) -> Belief {
-        self.inner.set.borrow().members.belief(self.supervision(), horizon)
+    fn belief(&self, call: Call, horizon: Option<Slot>) -> Belief {
+        self.inner.set.borrow().members.belief_for(self.supervision(), call, horizon)
     }
 
     /// Prepares a request to the usable beacon nodes. Heads after `horizon` are ignored.
@@ -367,8 +367,8 @@ impl BeaconNodes {
         horizon: Option<Slot>,
         question: impl FnOnce(Belief) -> Question,
     ) -> Result<Panel> {
-        let belief = self.belief(horizon);
-        let nodes = self.ordered(&belief);
+        let belief = self.belief(call, horizon);
+        let nodes = self.ordered(call, &belief);
         if nodes.is_empty() {
             return Err(self.no_usable_node(call));
         }
@@ -450,11 +450,15 @@ impl BeaconNodes {
         answers.into_iter().max_by_key(signers).ok_or_else(|| self.no_usable_node(call))
     }
 
-    /// The usable nodes by their score, those on another branch last.
-    fn ordered(&self, belief: &Belief) -> Vec<Arc<Node>> {
+    /// The usable nodes by their score. Last come those that fail `call` or are late for it, and then those
+    /// that are left out.
+    fn ordered(&self, call: Call, belief: &Belief) -> Vec<Arc<Node>> {
         let mut nodes: Vec<_> =
             self.all().iter().filter(|node| self.supervision().may_ask(node)).cloned().collect();
-        nodes.sort_by_cached_key(|node| (belief.is_other_branch(node.id), node.score(belief.head())));
+        nodes.sort_by_cached_key(|node| {
+            let is_late = node.routes().is_late(call);
+            (belief.is_left_out(node.id), node.is_failing(call), is_late, node.score(belief.head()))
+        });
         nodes
     }
 

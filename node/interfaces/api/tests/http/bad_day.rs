@@ -15,7 +15,12 @@ impl NodeView for Troubled {
         let nodes = vec![
             BeaconNode { optimistic: Some(true), not_ready_because: Some("optimistic".into()), ..node("a") },
             BeaconNode { wrong_date_millis: Some(20_000), relay: Relay::Working, ..node("b") },
-            BeaconNode { is_left_out_at_fork: true, relay: Relay::None, ..node("c") },
+            BeaconNode {
+                unanswered: vec!["header".into()],
+                is_left_out_at_fork: true,
+                relay: Relay::None,
+                ..node("c")
+            },
             BeaconNode { relay: Relay::Failing, fee_recipients_refused: Some("403".into()), ..node("d") },
         ];
         Status {
@@ -170,6 +175,7 @@ async fn each_relay_is_in_one_state_and_unknown_is_not_working() {
         "capstan_beacon_node_relay{node=\"d\",state=\"failing\"} 1",
         "capstan_beacon_node_fee_recipients_refused{node=\"c\"} 0",
         "capstan_beacon_node_fee_recipients_refused{node=\"d\"} 1",
+        "capstan_beacon_node_unanswered{node=\"c\",call=\"header\"} 1",
     ];
     let text = metrics_with(Troubled, &lines).await;
     let holds = |line: &&str| line.starts_with("capstan_beacon_node_relay{") && line.ends_with(" 1");

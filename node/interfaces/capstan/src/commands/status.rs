@@ -173,7 +173,11 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
         Relay::Unknown => ", relay unknown",
     };
     let refused = if node.fee_recipients_refused.is_some() { ", fee recipients REFUSED" } else { "" };
-    writeln!(f, "beacon      {}: {state}{relay}{refused}", node.name)
+    write!(f, "beacon      {}: {state}{relay}{refused}", node.name)?;
+    if !node.unanswered.is_empty() {
+        write!(f, ", NO ANSWER to {}", node.unanswered.join(", "))?;
+    }
+    writeln!(f)
 }
 
 fn write_causes(f: &mut fmt::Formatter<'_>, status: &Status) -> fmt::Result {
@@ -403,12 +407,13 @@ clusters    4, 1 in need of attention, 1 acknowledged, 1 not known yet
             relay,
             ..api::BeaconNode::default()
         }));
+        status.beacon.nodes[1].unanswered = vec!["attestation_data".into(), "events".into()];
         status.beacon.nodes[3].fee_recipients_refused = Some("403".into());
         status.safety.wrong_blocks = vec![api::WrongBlocks { leader: 3, flaw: "unpaid".into(), count: 2 }];
         let text = StatusText(&status).to_string();
         let nodes = "\
 beacon      a: ready, relay working
-beacon      a: ready, no relay
+beacon      a: ready, no relay, NO ANSWER to attestation_data, events
 beacon      a: ready, relay FAILING
 beacon      a: ready, relay unknown, fee recipients REFUSED
 ";

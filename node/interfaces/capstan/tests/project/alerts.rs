@@ -26,6 +26,8 @@ const DETAILS: &[(Code, &str, &str, u8)] = &[
     (Code::BeaconNodeOptimistic, "beacon_node_optimistic", "", 1),
     (Code::BeaconNodeBehind, "beacon_node_standing", r#"state="behind""#, 1),
     (Code::BeaconNodeOtherBranch, "beacon_node_standing", r#"state="other_branch""#, 1),
+    (Code::BeaconNodeFailing, "beacon_node_unanswered", r#"call="header""#, 1),
+    (Code::BeaconNodeNoEvents, "beacon_node_unanswered", r#"call="events""#, 1),
     (Code::BeaconNodeWrongDate, "beacon_node_wrong_date", "", 1),
     (Code::BeaconNodeOutdated, "beacon_node_left_out", "", 1),
     (Code::RelayFailing, "beacon_node_relay", r#"state="failing""#, 1),

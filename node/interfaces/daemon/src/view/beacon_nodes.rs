@@ -23,6 +23,9 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
         RelayState::None => (Relay::None, None),
         RelayState::Failing(problem) => (Relay::Failing, Some(problem.clone())),
     };
+    let calls = node.unanswered.iter().map(|one| one.call);
+    let withholds_events = node.lacks_events && node.syncing == Some(false);
+    let unanswered = calls.chain(withholds_events.then_some(beacon::Call::Events));
     BeaconNode {
         name: node.name.to_string(),
         not_ready_because: node.not_ready_because.clone(),
@@ -35,6 +38,7 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
         version: node.version.clone(),
         head_slot: node.head_slot.map(Slot::get),
         standing: Standing::from_name(node.standing.name()).unwrap_or_default(),
+        unanswered: unanswered.map(|call| call.name().to_owned()).collect(),
         latency_micros: node.latency_micros,
     }
 }

@@ -137,6 +137,8 @@ pub(super) fn example(code: Code) -> Reason {
         C::BeaconNodeOutdated => R::BeaconNodeOutdated { detail },
         C::BeaconNodeOptimistic => R::BeaconNodeOptimistic { detail },
         C::BeaconNodeOtherBranch => R::BeaconNodeOtherBranch { detail },
+        C::BeaconNodeFailing => R::BeaconNodeFailing { detail },
+        C::BeaconNodeUnconfirmed => R::BeaconNodeUnconfirmed { detail },
         C::BeaconNodeBehind => R::BeaconNodeBehind { detail },
         C::BeaconNodeWrongDate => R::BeaconNodeWrongDate { detail },
         C::BeaconNodeFutureBlock => R::BeaconNodeFutureBlock { detail },

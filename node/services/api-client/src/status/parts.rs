@@ -30,6 +30,10 @@ pub struct BeaconNode {
     pub head_slot: Option<u64>,
     /// How the beacon node's chain compares with the one that duties follow.
     pub standing: Standing,
+    /// The requests that the beacon node keeps failing although it reports that it is synced, such as
+    /// `attestation_data`; `events` if it announces no blocks.
+    #[serde(default)]
+    pub unanswered: Vec<String>,
     /// The smoothed response time of small requests, in microseconds.
     pub latency_micros: Option<u64>,
 }
@@ -45,7 +49,9 @@ types::named_enum! {
         Behind => "behind",
         /// It follows another branch, and is not used.
         OtherBranch => "other_branch",
-        /// It is down, syncing or optimistic.
+        /// Its chain could not be compared with that of the beacon node before it, and it is not used.
+        Unconfirmed => "unconfirmed",
+        /// It is down, syncing or optimistic, or gives no attestation data.
         #[default]
         #[serde(other)]
         Unknown => "unknown",

@@ -56,41 +56,55 @@ impl BeaconNodes {
         let asked = DataRequest { slot, index, epoch: self.epoch_of(call, slot)?, is_gloas: fork.is_gloas() };
         let spec = self.spec(call)?;
         let length = Duration::from_secs(spec.seconds_per_slot);
-        let aggregates_due = Timetable::new(length).aggregates_due(fork);
-        let elapsed = time_into_slot(&spec, slot);
-        let times = SlotTimes { length, elapsed, aggregates_due };
+        let times = SlotTimes {
+            length,
+            elapsed: time_into_slot(&spec, slot),
+            votes_due: Timetable::new(length).votes_due(fork),
+            aggregates_due: Timetable::new(length).aggregates_due(fork),
+        };
         let members = self.members();
         let question = |belief| Question::attestation(belief, slot, self.budgets().choice, times);
         let panel = self.panel(call, None, question)?;
-        let hold = self.hold(slot, &panel.nodes, head_source)?;
+        let hold = self.hold(slot, times, &panel.nodes, head_source)?;
         Ok(Fetcher { panel, members, asked, hold })
     }
 
     /// Sets the delay for beacon nodes without the slot's block.
-    fn hold(&self, slot: Slot, nodes: &[Arc<Node>], head_source: Option<NodeId>) -> Result<Hold> {
-        let (call, now) = (Call::AttestationData, Instant::now());
-        let (budgets, spec, agreement) = (self.budgets(), self.spec(call)?, self.agreement());
-        let has_block = |node: &Arc<Node>| node.health().head_slot >= Some(slot);
-        let source = head_source.filter(|id| nodes.iter().any(|node| node.id == *id && has_block(node)));
-        let heads: Vec<_> = nodes.iter().filter_map(|node| node.health().verified_head()).collect();
-        let is_target = slot.get().is_multiple_of(spec.preset.slots_per_epoch()) && heads.contains(&slot);
+    fn hold(
+        &self,
+        slot: Slot,
+        times: SlotTimes,
+        nodes: &[Arc<Node>],
+        head_source: Option<NodeId>,
+    ) -> Result<Hold> {
+        let call = Call::AttestationData;
+        let now = Instant::now();
+        let budgets = self.budgets();
+        let agreement = self.agreement();
+        let until_due = times.votes_due.saturating_sub(times.elapsed);
+        let has_block = |node: &&Arc<Node>| node.health().head_slot >= Some(slot);
+        let source = nodes.iter().find(|node| Some(node.id) == head_source).filter(has_block);
+        let working = nodes.iter().filter(|node| !node.is_failing(call));
+        let heads: Vec<_> = working.filter_map(|node| node.health().verified_head()).collect();
+        let is_target =
+            slot.get().is_multiple_of(self.preset(call)?.slots_per_epoch()) && heads.contains(&slot);
         if agreement == 1 || !is_target {
-            let sole = source.filter(|_| agreement == 1);
-            let held = if sole.is_some() { budgets.data.hedge_delay } else { budgets.choice };
-            return Ok(Hold::new(slot, if source.is_some() { now + held } else { now }, sole));
+            return Ok(match source {
+                None => Hold::new(slot, now, None),
+                Some(source) if agreement == 1 => {
+                    Hold::new(slot, now + budgets.data.hedge_delay, Some(source.id))
+                        .at_least_until(now + until_due)
+                }
+                Some(source) if source.is_failing(call) => Hold::new(slot, now + until_due, None),
+                Some(_) => Hold::new(slot, now + budgets.choice, None),
+            });
         }
-        let times = Timetable::new(Duration::from_secs(spec.seconds_per_slot));
-        let longest = times.target_wait();
+        let longest = Timetable::new(times.length).target_wait();
         if heads.iter().filter(|head| **head < slot).count() < agreement {
             return Ok(Hold::for_target(slot, now + longest));
         }
         // Nodes without the block can agree on the previous one, which beats attesting late.
-        let due = times.votes_due(self.fork_of(call, slot)?);
-        Ok(Hold::new(
-            slot,
-            now + due.saturating_sub(time_into_slot(&spec, slot)).min(longest).max(budgets.choice),
-            None,
-        ))
+        Ok(Hold::new(slot, now + until_due.min(longest).max(budgets.choice), None))
     }
 }
 
@@ -136,7 +150,8 @@ impl Fetcher {
             let question =
                 supervision.ask_verified(&node, Call::AttestationData, request, deadline, read, named);
             let data = hold.ask(supervision, &node, question).await?;
-            Box::pin(LiveChains { members, supervision, deadline }.confirmed(node.id, data)).await
+            let chains = LiveChains { members, supervision, deadline, waiting: Some(node.id) };
+            Box::pin(chains.confirmed(node.id, data)).await
         };
         let basis = |node: &Node, data: &AttestationData| {
             let head = data.beacon_block_root;

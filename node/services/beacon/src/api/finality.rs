@@ -8,10 +8,10 @@ use crate::node::Node;
 use crate::node::health::Identity;
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
-use futures::future::{join, join_all};
+use futures::stream::{FuturesUnordered, StreamExt};
 use serde::Deserialize;
 use std::sync::Arc;
-use std::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use types::{Checkpoint, Epoch, Slot};
 
 /// The finality checkpoints of the head state.
@@ -32,11 +32,25 @@ const CALL: Call = Call::Finality;
 struct FinalityPoll {
     answers: Vec<(NodeName, Finality)>,
     failures: Vec<(NodeName, CallError)>,
-    /// Number of failed nodes that may still respond later.
-    awaited: usize,
 }
 
 impl FinalityPoll {
+    /// Records the response of a node that is in step.
+    fn add(&mut self, node: &Node, answer: Result<Finality, CallError>) {
+        match answer {
+            Ok(finality) => {
+                node.health().justified = Some(finality.current_justified.epoch);
+                self.answers.push((node.name.clone(), finality));
+            }
+            Err(error) => {
+                if error == CallError::Optimistic {
+                    node.set_optimistic();
+                }
+                self.failures.push((node.name.clone(), error));
+            }
+        }
+    }
+
     /// Pairs each response with the number of beacon nodes sharing its checkpoint.
     fn count(&self, which: fn(&Finality) -> Checkpoint) -> Vec<(NodeName, Finality, usize)> {
         let voices =
@@ -72,8 +86,8 @@ impl BeaconNodes {
     /// vote.
     ///
     /// # Errors
-    /// Too few beacon nodes are synced and verified, they disagree, one that could dispute the epoch has not
-    /// responded, or as many have reported a later one, even if now down or behind.
+    /// Too few beacon nodes are synced and verified, they disagree, or as many have reported a later epoch,
+    /// even if they are now down, behind or do not answer.
     pub async fn justified(&self) -> Result<Epoch> {
         let (poll, which) = (self.poll().await?, |finality: &Finality| finality.current_justified);
         let (needed, counted) = (self.agreement(), poll.count(which));
@@ -82,7 +96,7 @@ impl BeaconNodes {
         let agreed = epochs().find(|(_, voices)| *voices >= needed).map(|(epoch, _)| epoch);
         let is_certain = |agreed: &Epoch| {
             let rival = epochs().filter(|(epoch, _)| epoch != agreed).map(|(_, voices)| voices).max();
-            rival.unwrap_or(0).saturating_add(poll.awaited) < needed
+            rival.unwrap_or(0) < needed
         };
         let Some(agreed) = agreed.filter(is_certain) else {
             return Err(self.disagreement_error(poll, which));
@@ -122,44 +136,40 @@ impl BeaconNodes {
         Ok(first.map(|node| (node.name.clone(), CallError::FirstUntold)))
     }
 
-    /// Polls all verified beacon nodes, and counts those in step. One that has failed for an epoch is not
-    /// awaited.
+    /// Polls all verified beacon nodes, and counts those in step. Once enough of them agree, a node that has
+    /// not answered by the hedge counts as down, and one that was late the last time is not waited for.
     async fn poll(&self) -> Result<FinalityPoll> {
         let [in_step, behind] = self.split_by_lag()?;
-        let (request, deadline) =
-            (&finality_request(), tokio::time::Instant::now() + self.budget(CALL).total);
+        let request = &finality_request();
+        let budget = self.budget(CALL);
+        let began = Instant::now();
         let ask = |node: Arc<Node>| async move {
             let read = |reply: &Reply| read_finality(reply, self.awaits_payload(&node));
-            let answer = self.supervision().ask(&node, CALL, request, deadline, read).await;
+            let answer = self.supervision().ask(&node, CALL, request, began + budget.total, read).await;
             (node, answer)
         };
-        let (in_step, behind) =
-            join(join_all(in_step.into_iter().map(ask)), join_all(behind.into_iter().map(ask))).await;
-        // A lagging node may have lost blocks, so never lower its epoch.
-        for (node, answer) in behind {
-            let (mut health, told) = (node.health(), answer.ok().map(|told| told.current_justified.epoch));
-            health.justified = health.justified.max(told);
-        }
+        let mut pending = [in_step.as_slice(), behind.as_slice()].concat();
+        let mut asking: FuturesUnordered<_> = pending.iter().cloned().map(ask).collect();
         let mut poll = FinalityPoll::default();
-        for (node, answer) in in_step {
-            match answer {
-                Ok(finality) => {
-                    node.health().justified = Some(finality.current_justified.epoch);
-                    node.health().finality_fails_since = None;
-                    poll.answers.push((node.name.clone(), finality));
-                }
-                Err(error) => {
-                    let since = *node.health().finality_fails_since.get_or_insert_with(Instant::now);
-                    if error == CallError::Optimistic {
-                        node.set_optimistic();
-                    } else if since.elapsed() < self.budgets().keep_up {
-                        poll.awaited = poll.awaited.saturating_add(1);
-                    }
-                    poll.failures.push((node.name.clone(), error));
-                }
+        loop {
+            let counted = poll.count(|finality| finality.current_justified);
+            let next = if counted.iter().all(|(_, _, voices)| *voices < self.agreement()) {
+                asking.next().await
+            } else if pending.iter().all(|node| node.routes().is_late(CALL)) {
+                None
+            } else {
+                timeout_at(began + budget.hedge_delay, asking.next()).await.ok().flatten()
+            };
+            let Some((node, answer)) = next else { return Ok(poll) };
+            pending.retain(|other| other.id != node.id);
+            if in_step.iter().any(|other| other.id == node.id) {
+                poll.add(&node, answer);
+            } else if let Ok(told) = answer {
+                // A lagging node may have lost blocks, so never lower its epoch.
+                let mut health = node.health();
+                health.justified = health.justified.max(Some(told.current_justified.epoch));
             }
         }
-        Ok(poll)
     }
 
     /// Splits the synced, verified beacon nodes into those at most an epoch behind and the rest. The baseline

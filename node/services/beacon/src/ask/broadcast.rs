@@ -15,7 +15,7 @@ use crate::node::supervise::Supervision;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 /// Maximum retries after a gateway error.
 const MAX_GATEWAY_RETRIES: u32 = 2;
@@ -83,11 +83,16 @@ pub(crate) async fn submit_to_all(
     let request = Arc::new(request);
     let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1).saturating_mul(2));
     let asked = nodes.len();
-    let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
+    let is_down = |node: &Node| {
+        let is_lost = node.health().is_lost();
+        is_lost || call.shows_illness() && node.routes().fails(call)
+    };
+    let mut awaited: Vec<_> = nodes.iter().filter(|node| !is_down(node)).map(|node| node.id).collect();
+    let is_any_there = !awaited.is_empty();
     let round = supervision.stored_recipients().round;
     for node in nodes {
-        // One attempt is enough for a node that is known to be down, unless all are.
-        let is_spared = is_any_there && node.health().is_lost();
+        // One attempt is enough for a node that is known to be down or to fail this call, unless all are.
+        let is_spared = is_any_there && !awaited.contains(&node.id);
         let budget = if is_spared { Budget { hedge_delay: budget.total, ..budget } } else { budget };
         let (tell, request, supervision) = (tell.clone(), Arc::clone(&request), Arc::clone(supervision));
         tokio::spawn(async move {
@@ -113,13 +118,24 @@ pub(crate) async fn submit_to_all(
     }
     drop(tell);
     let mut attempts = Vec::new();
-    while attempts.len() < asked
-        && let Some((node, outcome)) = outcomes.recv().await
-    {
+    while attempts.len() < asked {
+        let next = if is_any_there && awaited.is_empty() {
+            timeout(supervision.budgets.data.hedge_delay, outcomes.recv()).await.ok().flatten()
+        } else {
+            outcomes.recv().await
+        };
+        let Some((node, outcome)) = next else { break };
+        awaited.retain(|other| *other != node.id);
         match outcome {
             Ok(()) => return Ok(Submission { node: node.name.clone(), refused: Vec::new() }),
             Err(error) => attempts.push((node, error)),
         }
+    }
+    // The error of a node that fails every such call is no verdict on what was sent.
+    let has_a_verdict =
+        |node: &Node| !call.shows_illness() || !node.routes().fails(call) || node.health().is_lost();
+    if attempts.iter().any(|(node, _)| !is_down(node)) {
+        attempts.retain(|(node, _)| has_a_verdict(node));
     }
     if call == Call::RegisterValidators && attempts.iter().any(|(_, error)| error.takes_no_registrations()) {
         // An error from a node that is down or syncing says nothing about relays, unless it is known to have

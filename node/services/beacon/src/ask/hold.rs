@@ -4,6 +4,10 @@
 //! a moment later. So a node without the block is asked only once it announces it, or when the attestation
 //! cannot wait any longer. An epoch's first block is the target: a node without it is not asked at all,
 //! unless enough nodes lack it to agree among themselves.
+//!
+//! If the node that announced the block then fails, the others are asked when they would have been without
+//! its event. A node that leaves calls unanswered is asked even if one response is enough: only a request
+//! shows whether it gives data.
 
 use crate::http::error::CallError;
 use crate::http::event::NodeId;
@@ -18,6 +22,8 @@ use types::Slot;
 pub(crate) struct Hold {
     slot: Slot,
     until: Instant,
+    /// No node without the block is asked before this, whatever `sole` does.
+    not_before: Instant,
     /// The node whose response is enough.
     sole: Option<NodeId>,
     /// A response without the block is useless.
@@ -28,7 +34,19 @@ pub(crate) struct Hold {
 impl Hold {
     /// Delays until `until`, or until `sole` responds or fails.
     pub fn new(slot: Slot, until: Instant, sole: Option<NodeId>) -> Self {
-        Self { slot, until, sole, needs_block: false, is_over: watch::Sender::new(false) }
+        Self {
+            slot,
+            until,
+            not_before: Instant::now(),
+            sole,
+            needs_block: false,
+            is_over: watch::Sender::new(false),
+        }
+    }
+
+    /// Delays at least until `not_before`.
+    pub fn at_least_until(self, not_before: Instant) -> Self {
+        Self { until: self.until.max(not_before), not_before, ..self }
     }
 
     /// Like `new`, but a node still without the block at `until` fails unasked, so that a retry can get a
@@ -47,11 +65,16 @@ impl Hold {
     ) -> Result<T, CallError> {
         let (mut told, mut is_over) = (node.told.subscribe(), self.is_over.subscribe());
         let lacks_block = || node.health().head_slot < Some(self.slot);
-        if lacks_block() && Instant::now() < self.until {
+        let sole_has_ended = async {
+            let _ = is_over.wait_for(|is_over| *is_over).await;
+            sleep_until(self.not_before).await;
+        };
+        let is_held = self.sole.is_none() || node.unanswered().is_empty();
+        if is_held && lacks_block() && Instant::now() < self.until {
             tokio::select! {
                 () = supervision.poll_head(node, self.slot), if self.sole.is_none() => {}
                 _ = told.wait_for(|head| *head >= Some(self.slot)) => {}
-                _ = is_over.wait_for(|is_over| *is_over) => {}
+                () = sole_has_ended => {}
                 () = sleep_until(self.until) => {}
             }
         }

@@ -1,5 +1,6 @@
 //! Sends one request to the usable beacon nodes as [`crate::belief`] directs, and builds errors.
 
+use crate::belief::Standing;
 use crate::belief::choose::{Outcome, choose};
 use crate::belief::question::{Basis, Grade, Question};
 use crate::http::call::{Budget, Call};
@@ -8,7 +9,8 @@ use crate::http::event::NodeId;
 use crate::node::Node;
 use crate::node::supervise::Supervision;
 use std::sync::Arc;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
+use types::Slot;
 
 /// A request, and the beacon nodes to send it to, best score first.
 #[derive(Debug)]
@@ -45,14 +47,34 @@ impl<T> From<Failed<T>> for BeaconError {
 }
 
 impl Panel {
-    /// Fetches responses that name no block, grading each by its node's head.
+    /// Fetches responses that name no block, grading each by its node's head. Beside a node that works, one
+    /// that fails this call gets only the hedge: it would hold back the other's "not found", or a retry.
     pub async fn read<T, F>(&self, ask: impl Fn(Arc<Node>, Instant) -> F) -> Result<Vec<T>, Failed<T>>
     where
         F: Future<Output = Result<T, CallError>>,
     {
         let basis = |node: &Node, _: &T| Basis::new(None, node.health().head_slot);
+        let has_working = self.nodes.iter().any(|node| self.is_working(node));
+        let ask = |node: Arc<Node>, deadline| {
+            let is_cut_short = has_working && node.routes().fails(self.call);
+            let answer = Box::pin(ask(node, deadline));
+            async move {
+                if is_cut_short {
+                    return timeout(self.budget.hedge_delay, answer).await.unwrap_or(Err(CallError::Timeout));
+                }
+                answer.await
+            }
+        };
         let chosen = self.choose(ask, basis, |_, _| false).await?;
         Ok(chosen.best.into_iter().map(|(_, value)| value).collect())
+    }
+
+    fn standing(&self, node: NodeId) -> Standing {
+        self.question.belief.standing(node, Slot(0))
+    }
+
+    fn is_working(&self, node: &Node) -> bool {
+        self.standing(node.id) == Standing::InStep
     }
 
     /// Ranks responses. `ask` must obey its deadline.
@@ -95,7 +117,10 @@ impl Panel {
         let mut failed = Failed { call: self.call, budget: self.budget, attempts, outvoted: Vec::new() };
         for (name, answer) in refused.into_iter().filter_map(|answer| Some((name(answer.node)?, answer))) {
             match answer.grade {
-                Grade::OtherBranch => failed.attempts.push((name, CallError::OtherBranch)),
+                Grade::LeftOut if self.standing(answer.node) == Standing::Unconfirmed => {
+                    failed.attempts.push((name, CallError::Unconfirmed));
+                }
+                Grade::LeftOut => failed.attempts.push((name, CallError::OtherBranch)),
                 Grade::Behind => failed.attempts.push((name, CallError::Behind)),
                 Grade::Stale(_) | Grade::PaysAnother(_) | Grade::Doubtful(_) | Grade::Current(_) => {
                     failed.outvoted.push((name, answer.value, answer.voices));

@@ -2,7 +2,7 @@
 
 use crate::belief::history::Block;
 use crate::http::event::NodeId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use types::{Checkpoint, Slot};
 
 /// Two beacon nodes. The lead comes before the spare in `beacon.urls`.
@@ -32,9 +32,7 @@ pub(crate) enum Finding {
 pub(crate) enum Tie {
     #[default]
     Together,
-    /// The spare gave new checkpoints, and the chains could not be compared.
-    Unconfirmed,
-    /// The lead has refused a block of the spare's, or has yet to drop an orphan. Holds while the lead is up.
+    /// The lead refused a block of the spare's, or has yet to drop an orphan. Holds while the lead works.
     Skips,
     /// The spare lacks this block of the lead's branch. Holds until it is seen to have that or a later one.
     Split(Block),
@@ -53,6 +51,8 @@ pub(crate) struct Branches {
     pairs: BTreeMap<Pair, Relation>,
     /// The source and target that were last taken from each node.
     taken: BTreeMap<NodeId, (Checkpoint, Checkpoint)>,
+    /// The spares that gave new checkpoints, and have not been compared since.
+    unconfirmed: BTreeSet<NodeId>,
 }
 
 impl Branches {
@@ -63,14 +63,14 @@ impl Branches {
             let pair = Pair { lead: NodeId(0), spare: NodeId(spare) };
             Some((pair, Relation { tie: Tie::Split(split?), compared: None }))
         };
-        Self { pairs: (1..nodes).filter_map(left_out).collect(), taken: BTreeMap::new() }
+        Self { pairs: (1..nodes).filter_map(left_out).collect(), ..Self::default() }
     }
 
     /// During a split, a block that only the branch of the earliest node has.
     pub fn split(&self) -> Option<Block> {
         self.pairs.values().find_map(|relation| match relation.tie {
             Tie::Split(block) => Some(block),
-            Tie::Together | Tie::Unconfirmed | Tie::Skips => None,
+            Tie::Together | Tie::Skips => None,
         })
     }
 
@@ -82,7 +82,9 @@ impl Branches {
     /// again only when the spare gives new checkpoints.
     pub(super) fn is_due(&self, pair: Pair, lead: Block, spare: Block) -> bool {
         let Relation { tie, compared } = self.relation(pair);
-        let Some((former_lead, former_spare)) = compared else { return true };
+        let Some((former_lead, former_spare)) = compared.filter(|_| self.is_confirmed(pair.spare)) else {
+            return true;
+        };
         let lead_stands = lead == former_lead && lead.slot < former_spare.slot;
         let spare_stands = spare == former_spare && spare.slot < former_lead.slot;
         compared != Some((lead, spare)) && !(tie == Tie::Together && (lead_stands || spare_stands))
@@ -101,6 +103,7 @@ impl Branches {
     /// Records what a comparison of these heads has found. A block from before a split does not end it: a
     /// node that syncs anew passes through those.
     pub(super) fn record(&mut self, pair: Pair, heads: (Block, Block), finding: Finding) {
+        self.unconfirmed.remove(&pair.spare);
         let relation = self.pairs.entry(pair).or_default();
         relation.compared = Some(heads);
         relation.tie = match (finding, relation.tie) {
@@ -112,12 +115,18 @@ impl Branches {
         };
     }
 
-    /// Changes a tie that is still `from`.
-    pub(super) fn change(&mut self, pair: Pair, from: Tie, to: Tie) {
-        let relation = self.pairs.entry(pair).or_default();
-        if relation.tie == from {
-            *relation = Relation { tie: to, compared: None };
-        }
+    /// Ends a split that is still about `block`.
+    pub(super) fn end_split(&mut self, pair: Pair, block: Block) {
+        self.pairs.retain(|other, relation| *other != pair || relation.tie != Tie::Split(block));
+    }
+
+    pub(super) fn is_confirmed(&self, node: NodeId) -> bool {
+        !self.unconfirmed.contains(&node)
+    }
+
+    pub(super) fn set_confirmed(&mut self, node: NodeId, is_confirmed: bool) {
+        self.unconfirmed.retain(|other| *other != node);
+        self.unconfirmed.extend((!is_confirmed).then_some(node));
     }
 
     pub(super) fn was_taken(&self, node: NodeId, checkpoints: (Checkpoint, Checkpoint)) -> bool {

@@ -39,7 +39,7 @@ pub(crate) struct Outcome<T, E> {
 
 /// Returns a response's grade, and whether enough nodes share it; `None` if unusable.
 fn rank<T>(question: &Question, answer: &Answer<T>) -> Option<(Grade, bool)> {
-    let is_agreed = answer.voices >= question.agreement();
+    let is_agreed = answer.voices >= question.belief.agreement;
     (answer.grade > Grade::Behind && (is_agreed || !question.must_agree)).then_some((answer.grade, is_agreed))
 }
 

@@ -2,11 +2,12 @@
 //! heads are the same or one block apart, their events show it without a request.
 //!
 //! [`review`] keeps all pairs up to date in the background. [`confirm`] stands between a spare and a new
-//! source, which cannot wait for that.
+//! source, which cannot wait for that. A lead that names no newer head, for whatever reason, is compared by
+//! its last verified one.
 
-use crate::belief::Belief;
 use crate::belief::branches::{Branches, Finding, Pair, Tie};
 use crate::belief::history::{Block, HeadHistory};
+use crate::belief::{Belief, Report};
 use crate::http::event::NodeId;
 use futures::future::join_all;
 use std::time::Duration;
@@ -52,45 +53,32 @@ impl Belief {
         Some(Side { node, head, history: &report.history, is_up })
     }
 
-    /// Whether a node reports a head that its history lacks. A report may be a slot old.
     fn has_untold_head(&self, node: NodeId) -> bool {
-        let Some(report) = self.reports.get(node.0) else { return false };
-        let Some(reported) = report.head.filter(|_| report.is_serving).or(report.syncing_head) else {
-            return false;
-        };
-        report.history.newest().is_none_or(|known| reported > known.slot || reported.next() < known.slot)
+        self.reports.get(node.0).is_some_and(Report::has_untold_head)
     }
 
-    /// Whether a working node has gone on from the last head that we know. It may have left that chain.
-    fn has_moved_on(&self, node: NodeId) -> bool {
-        self.is_serving(node)
-            && self
-                .reports
-                .get(node.0)
-                .is_some_and(|report| report.head > report.history.newest().map(|known| known.slot))
+    /// The first node before `spare` that has shown a head of the chosen branch.
+    fn lead_of(&self, spare: NodeId) -> Option<Side<'_>> {
+        (0..spare.0).map(NodeId).filter(|node| !self.is_left_out(*node)).find_map(|node| self.side(node))
     }
+}
 
-    /// The first node before `spare` that has a say in the choice of the branch.
-    fn lead_of(&self, spare: NodeId) -> Option<NodeId> {
-        let has_a_say = |node: &NodeId| self.is_serving(*node) || self.side(*node).is_some();
-        (0..spare.0).map(NodeId).filter(|node| !self.is_other_branch(*node)).find(has_a_say)
-    }
+/// Reads the heads that these nodes have not told. Returns the state after that.
+async fn read_untold_heads(chains: &impl Chains, nodes: impl Iterator<Item = NodeId>) -> Belief {
+    let belief = chains.belief();
+    join_all(nodes.filter(|node| belief.has_untold_head(*node)).map(|node| chains.read_head(node))).await;
+    chains.belief()
 }
 
 /// Compares all pairs whose heads have changed. A head that has no event after `event_delay` is read.
 pub(crate) async fn review(chains: &impl Chains, event_delay: Duration) {
     let mut belief = chains.belief();
-    let count = belief.reports.len();
-    let nodes = || (0..count).map(NodeId);
-    if count > 1 && nodes().any(|node| belief.has_untold_head(node)) {
+    if belief.reports.len() > 1 && belief.reports.iter().any(Report::has_untold_head) {
         sleep(event_delay).await;
-        belief = chains.belief();
-        let untold = nodes().filter(|node| belief.has_untold_head(*node));
-        join_all(untold.map(|node| chains.read_head(node))).await;
-        belief = chains.belief();
+        belief = read_untold_heads(chains, belief.nodes()).await;
     }
     let mut reviews = Vec::new();
-    for spare in nodes().filter(|spare| belief.is_serving(*spare)) {
+    for (spare, _) in belief.nodes().zip(&belief.reports).filter(|(_, report)| report.is_serving) {
         for lead in (0..spare.0).map(NodeId) {
             reviews.push(review_pair(chains, &belief, Pair { lead, spare }));
         }
@@ -99,25 +87,20 @@ pub(crate) async fn review(chains: &impl Chains, event_delay: Duration) {
 }
 
 async fn review_pair(chains: &impl Chains, belief: &Belief, pair: Pair) {
-    let is_due = |(lead, spare): &(Side<'_>, Side<'_>)| {
-        let are_known = !belief.has_moved_on(pair.lead) && !belief.has_moved_on(pair.spare);
-        are_known && chains.with_branches(|branches| branches.is_due(pair, lead.head, spare.head))
-    };
-    let finding = match belief.side(pair.lead).zip(belief.side(pair.spare)).filter(is_due) {
-        Some((lead, spare)) => settle(chains, &lead, &spare).await,
-        None => None,
-    };
-    let tie = chains.with_branches(|branches| branches.tie(pair));
-    let has_ended = match tie {
-        // The spare may have come over while the lead is away.
-        Tie::Split(block) if finding != Some(Finding::Split(block)) => {
-            chains.block_at(pair.spare, block.slot).await == Ok(Some(block))
-        }
-        Tie::Unconfirmed => !belief.is_serving(pair.lead) && belief.side(pair.lead).is_none(),
-        Tie::Together | Tie::Skips | Tie::Split(_) => false,
-    };
-    if has_ended {
-        chains.with_branches(|branches| branches.change(pair, tie, Tie::Together));
+    let mut finding = None;
+    // A spare that has gone on from its last known head may have left that chain.
+    if let Some(spare) = belief.side(pair.spare).filter(|_| !belief.has_untold_head(pair.spare))
+        && let Some(lead) = belief.side(pair.lead)
+        && chains.with_branches(|branches| branches.is_due(pair, lead.head, spare.head))
+    {
+        finding = settle(chains, &lead, &spare).await;
+    }
+    // The spare may have come over while the lead is away.
+    if let Tie::Split(block) = chains.with_branches(|branches| branches.tie(pair))
+        && finding != Some(Finding::Split(block))
+        && chains.block_at(pair.spare, block.slot).await == Ok(Some(block))
+    {
+        chains.with_branches(|branches| branches.end_split(pair, block));
     }
 }
 
@@ -125,48 +108,33 @@ async fn review_pair(chains: &impl Chains, belief: &Belief, pair: Pair) {
 /// if its last verified head is on that node's chain. With an agreement above 1, other nodes confirm them.
 pub(crate) async fn confirm(chains: &impl Chains, node: NodeId, data: &AttestationData) -> bool {
     let checkpoints = (data.source, data.target);
-    let was_taken = |node| chains.with_branches(|branches| branches.was_taken(node, checkpoints));
-    let belief = chains.belief();
-    let lead = belief.lead_of(node).filter(|_| belief.agreement == 1);
-    let mut is_in_use = !belief.is_other_branch(node);
-    if let Some(lead) = lead {
-        let pair = Pair { lead, spare: node };
-        if was_taken(lead) {
-            chains.with_branches(|branches| branches.change(pair, Tie::Unconfirmed, Tie::Together));
-        } else if is_in_use && !was_taken(node) && !could_compare(chains, &belief, pair, data).await {
-            chains.with_branches(|branches| branches.change(pair, Tie::Together, Tie::Unconfirmed));
-            return false;
-        }
-        is_in_use = !chains.belief().is_other_branch(node);
-    }
+    let is_new = !chains.with_branches(|branches| branches.was_taken(node, checkpoints));
+    let is_confirmed = !is_new || chains.belief().agreement > 1 || could_compare(chains, node, data).await;
+    chains.with_branches(|branches| branches.set_confirmed(node, is_confirmed));
+    let is_in_use = is_confirmed && !chains.belief().is_left_out(node);
     if is_in_use {
         chains.with_branches(|branches| branches.take(node, checkpoints));
     }
     is_in_use
 }
 
-/// Compares the lead with the chain that gave `data`, and records the result.
-async fn could_compare(chains: &impl Chains, belief: &Belief, pair: Pair, data: &AttestationData) -> bool {
-    if belief.side(pair.lead).is_some_and(|lead| lead.head.root == data.beacon_block_root) {
+/// Compares the lead, if there is one, with the chain of the node that gave `data`, and records the result.
+async fn could_compare(chains: &impl Chains, node: NodeId, data: &AttestationData) -> bool {
+    let belief = read_untold_heads(chains, (0..node.0).map(NodeId)).await;
+    let Some(lead) = belief.lead_of(node) else { return true };
+    let is_given = chains.with_branches(|branches| branches.was_taken(lead.node, (data.source, data.target)));
+    if is_given || lead.head.root == data.beacon_block_root {
         return true;
     }
-    let is_unknown = belief.has_moved_on(pair.lead) && chains.read_head(pair.lead).await.is_err();
-    let has_told = belief.side(pair.spare).is_some_and(|spare| spare.head.root == data.beacon_block_root);
-    let belief = chains.belief();
-    if is_unknown && belief.is_serving(pair.lead) {
-        return false;
-    }
-    let Some(lead) = belief.side(pair.lead) else { return true };
-    if !has_told && chains.read_head(pair.spare).await.is_err() {
+    let has_told = belief.side(node).is_some_and(|spare| spare.head.root == data.beacon_block_root);
+    if !has_told && chains.read_head(node).await.is_err() {
         return false;
     }
     let belief = chains.belief();
-    let Some(spare) = belief.side(pair.spare) else { return false };
-    if settle(chains, &lead, &spare).await.is_some() {
-        return true;
-    }
+    let Some(spare) = belief.side(node) else { return false };
     // A failed request does not undo what an earlier one has shown of a lead that stands still.
-    chains.with_branches(|branches| branches.has_passed(pair, lead.head))
+    let has_passed = |all: &mut Branches| all.has_passed(Pair { lead: lead.node, spare: node }, lead.head);
+    settle(chains, &lead, &spare).await.is_some() || chains.with_branches(has_passed)
 }
 
 /// Compares two nodes, and records the result.

@@ -1,6 +1,6 @@
 //! Grades a response by how recent a block each kind of request needs, and a block also by whom it pays.
 
-use crate::belief::Belief;
+use crate::belief::{Belief, Report};
 use crate::http::event::NodeId;
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -13,12 +13,12 @@ const READ_SLACK: u64 = 4;
 /// A node whose head is at most so many slots older than a block's parent may get that parent any moment.
 const NEARLY_THERE: u64 = 2;
 
-/// When attestation data are requested, and when they stop counting for aggregates; both from the start of
-/// their slot.
+/// When attestation data are requested, are due, and stop counting for aggregates; from their slot's start.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct SlotTimes {
     pub length: Duration,
     pub elapsed: Duration,
+    pub votes_due: Duration,
     pub aggregates_due: Duration,
 }
 
@@ -42,8 +42,8 @@ impl Basis {
 /// A response's quality; greater is better.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Grade {
-    /// The node is on another branch.
-    OtherBranch,
+    /// The node is on another branch, or not confirmed to be on the chosen one.
+    LeftOut,
     /// The node lacks blocks, which makes the response worse than none.
     Behind,
     /// Based on an older block. Used only if no node with a newer one is still pending.
@@ -67,7 +67,7 @@ enum Opening {
 /// Rules to send and grade a read.
 #[derive(Debug, Clone)]
 pub(crate) struct Question {
-    belief: Belief,
+    pub belief: Belief,
     /// Blocks after this slot do not affect the response.
     limit: Slot,
     /// The block that the response should be based on, if known.
@@ -129,12 +129,15 @@ impl Question {
         // Once the aggregates are made there is nothing left to hurry for.
         let left = times.aggregates_due.checked_sub(times.elapsed);
         let last_resort = left.map(|left| left.saturating_sub(timetable.newer_head_margin()));
+        // A head that no working node has is waited for only until the attestation is due.
+        let is_served = belief.nodes().any(|node| belief.working_head(node) >= belief.head());
+        let until_due = (!is_served).then(|| times.votes_due.saturating_sub(times.elapsed));
         Self {
             limit: slot,
             expected: belief.head_event().filter(|head| head.slot <= slot).map(|head| head.block),
             floor,
-            takes_stale: left <= Some(timetable.stale_data_margin()),
-            last_resort: last_resort.map(|after| after.max(wait)),
+            takes_stale: left <= Some(timetable.stale_data_margin()) || until_due == Some(Duration::ZERO),
+            last_resort: until_due.or(last_resort.map(|after| after.max(wait))),
             least: Grade::Stale(floor),
             best_possible: Some(slot),
             opening: Opening::All,
@@ -198,7 +201,7 @@ impl Question {
     pub(super) fn grade(&self, node: NodeId, basis: Basis) -> Grade {
         match self.grade_by_block(node, basis) {
             Grade::Doubtful(slot) | Grade::Current(slot) if basis.pays_another => Grade::PaysAnother(slot),
-            grade @ (Grade::OtherBranch
+            grade @ (Grade::LeftOut
             | Grade::Behind
             | Grade::Stale(_)
             | Grade::PaysAnother(_)
@@ -211,7 +214,7 @@ impl Question {
         if self.takes_any {
             return Grade::Current(None);
         }
-        let Some(report) = self.belief.report(node) else { return Grade::OtherBranch };
+        let Some(report) = self.belief.report(node) else { return Grade::LeftOut };
         let (needed, slot) = (self.needed(), basis.slot.min(Some(self.limit)));
         let is_expected = self.expected.zip(basis.root).map(|(expected, root)| expected == root);
         if is_expected == Some(true) {
@@ -257,14 +260,14 @@ impl Question {
 
     /// The newest slot a node's response should reflect.
     pub(super) fn reach(&self, node: NodeId) -> Option<Slot> {
-        self.belief.serving_head(node).min(self.needed())
+        self.belief.working_head(node).min(self.needed())
     }
 
     /// Whether to retry `failed` while `others` are pending: they are behind it, so their responses are
     /// likely useless.
     pub(super) fn is_asked_again(&self, failed: NodeId, others: &[NodeId]) -> bool {
         let best = others.iter().map(|node| self.reach(*node)).max();
-        let head = self.belief.report(failed).and_then(|report| report.head).min(self.needed());
+        let head = self.belief.report(failed).and_then(Report::counted_head).min(self.needed());
         !self.takes_stale && best.is_some_and(|best| best < head)
     }
 
@@ -273,11 +276,7 @@ impl Question {
     pub(super) fn is_awaited(&self, node: NodeId) -> bool {
         let is_reliable = self.belief.reports.get(node.0).is_some_and(|report| report.is_reliable);
         let lacks_the_parent = self.needs_pools && self.reach(node) < self.needed();
-        is_reliable && !lacks_the_parent && (self.takes_any || !self.belief.is_other_branch(node))
-    }
-
-    pub(super) const fn agreement(&self) -> usize {
-        self.belief.agreement
+        is_reliable && !lacks_the_parent && (self.takes_any || !self.belief.is_left_out(node))
     }
 
     /// Sorts the beacon nodes into request order, and returns how many to ask at once. Ties keep their order.

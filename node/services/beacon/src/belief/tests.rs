@@ -32,7 +32,7 @@ fn node(slots: impl IntoIterator<Item = u64>) -> Report {
         });
     }
     let head = history.newest().map(|head| head.slot);
-    Report { head, history, syncing_head: None, is_serving: true, is_reliable: true, has_kept_up: true }
+    Report { head, history, is_serving: true, is_reliable: true, has_kept_up: true, ..Report::default() }
 }
 
 fn down(report: Report) -> Report {
@@ -76,6 +76,39 @@ fn in_a_split_the_first_node_decides_unless_too_few_agree_with_it() {
     assert_eq!(standings(1, [node([1]), thin(), thick()], &[[1, 2]]), [Behind, InStep, OtherBranch]);
 }
 
+fn failing(report: Report) -> Report {
+    Report { is_failing: true, ..report }
+}
+
+#[test]
+fn a_failing_node_stands_like_one_that_is_down() {
+    let boasting = failing(Report { head: Some(Slot(12)), ..node(1..=8) });
+    assert_eq!(standings(1, [boasting, node(1..=9)], &[]), [Unknown, InStep]);
+    assert_eq!(standings(1, [failing(node(1..=9)), node(1..=8)], &[]), [Unknown, Behind]);
+    assert_eq!(standings(1, [failing(node([1, 5])), node(1..=4)], &[[0, 1]]), [Unknown, OtherBranch]);
+}
+
+#[test]
+fn a_single_block_holds_the_spare_only_while_it_is_the_head_of_a_working_node() {
+    let mut branches = Branches::default();
+    branches.record(Pair { lead: NodeId(0), spare: NodeId(1) }, Default::default(), Finding::Skips);
+    let holds = |lead| Belief::new(vec![lead, node(1..=4)], &branches, 1, 32, NOW).is_left_out(NodeId(1));
+    assert!(holds(node([1, 5])));
+    assert!(!holds(down(node([1, 5]))));
+    assert!(!holds(failing(node([1, 5]))));
+    assert!(!holds(Report { head: Some(Slot(6)), ..node([1, 5]) }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_head_of_a_failing_node_is_waited_for_only_until_the_attestation_is_due() {
+    for (asked_at, waited) in [(2_000, 2_000), (4_000, 10)] {
+        let both = belief([failing(node([99, 100])), node([99])]);
+        let question = Question::attestation(both, Slot(100), Duration::from_millis(500), at(asked_at));
+        let (accepted, _, took) = run(question, &[SILENT, (10, Some(99))]).await;
+        assert_eq!((accepted, took), (vec![1], waited));
+    }
+}
+
 #[test]
 fn events_prove_only_the_next_block_and_only_if_it_has_the_same_source() {
     let block = |slot| Block { slot: Slot(slot), root: root(slot) };
@@ -88,7 +121,12 @@ fn events_prove_only_the_next_block_and_only_if_it_has_the_same_source() {
 /// So many milliseconds into a slot of 12 s before Gloas.
 fn at(millis: u64) -> SlotTimes {
     let length = Duration::from_secs(12);
-    SlotTimes { length, elapsed: Duration::from_millis(millis), aggregates_due: length * 2 / 3 }
+    SlotTimes {
+        length,
+        elapsed: Duration::from_millis(millis),
+        votes_due: length / 3,
+        aggregates_due: length * 2 / 3,
+    }
 }
 
 fn on(slot: u64) -> Basis {

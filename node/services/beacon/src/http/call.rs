@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use types::rules::Timetable;
 
+use crate::http::error::CallError;
+
 types::named_enum! {
     /// A kind of call (beacon-APIs operation), without its arguments.
-    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Call {
         /// `GET /eth/v1/beacon/genesis`
         Genesis => "genesis",
@@ -146,6 +148,43 @@ impl Call {
         )
     }
 
+    /// Whether a duty needs this call. The others are slow on healthy nodes too.
+    pub(crate) const fn is_needed(self) -> bool {
+        !matches!(self, Self::Stakes | Self::Earnings | Self::Payout | Self::SyncCommittee)
+    }
+
+    /// Whether a beacon node that leaves this call unanswered is ill itself, rather than its relay or a
+    /// builder.
+    #[must_use]
+    pub const fn shows_illness(self) -> bool {
+        self.is_needed() && !matches!(self, Self::RegisterValidators | Self::SubmitBuilderPreferences)
+    }
+
+    /// Whether a healthy beacon node may answer 404: it has no such object, or lacks an optional endpoint.
+    const fn may_find_nothing(self) -> bool {
+        let names_an_object = matches!(
+            self,
+            Self::Aggregate
+                | Self::Contribution
+                | Self::BlockVotes
+                | Self::Payload
+                | Self::Payout
+                | Self::Earnings
+        );
+        names_an_object || matches!(self, Self::Version | Self::ProposerDuties | Self::PrepareProposers)
+    }
+
+    /// Whether this error is no answer to the call, as opposed to a refusal of what was asked or sent.
+    #[must_use]
+    pub const fn is_left_unanswered_by(self, error: &CallError) -> bool {
+        if !matches!(error, CallError::Status { .. }) {
+            return error.blames_node();
+        }
+        let is_an_answer =
+            self.is_refused_with_any_status() || error.is_unknown_call() && self.may_find_nothing();
+        !is_an_answer && (error.blames_node() || error.is_gateway_error() || error.is_rejected_unread())
+    }
+
     /// Whether the call's duration measures the beacon node's latency (small response, constant work).
     #[must_use]
     pub const fn tells_latency(self) -> bool {
@@ -224,9 +263,10 @@ pub struct Budgets {
     /// Everything small: genesis, spec, version, syncing, finality, one block, subscriptions, preparations,
     /// registrations, exits.
     pub common: Budget,
-    /// Duty lookups, which other work waits for: fast failover, but a long total timeout.
+    /// Lookups of duties, validators and liveness, which other work waits for: fast failover, but a long
+    /// total timeout.
     pub duties: Budget,
-    /// Other responses that grow with the validator count: validators, committees, liveness.
+    /// Other responses that grow with the validator count: committees, stakes, rewards.
     pub bulk: Budget,
     /// Opening the event stream, up to the response header. Long, because a node may send the header only
     /// with its first event, and a chain without blocks has no events.
@@ -277,6 +317,12 @@ impl Budgets {
         }
     }
 
+    /// How long a response may take before its beacon node counts as late for such calls.
+    #[must_use]
+    pub fn patience(&self, call: Call) -> Duration {
+        self.of(call).hedge_delay.max(self.choice)
+    }
+
     /// The budget of a kind of call.
     #[must_use]
     pub const fn of(&self, call: Call) -> Budget {
@@ -285,9 +331,9 @@ impl Budgets {
             Call::CommitteeSubscriptions | Call::SyncSubscriptions | Call::BlockVotes => self.common,
             Call::RegisterValidators | Call::PrepareProposers | Call::SubmitExit => self.common,
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
-            Call::Validators | Call::Committees | Call::Stakes | Call::Rewards => self.bulk,
-            // A duty may wait for it, so a slow spare must not hold the answer back.
-            Call::Liveness => self.duties,
+            Call::Committees | Call::Stakes | Call::Rewards => self.bulk,
+            // A duty may wait for these, so a slow node must not hold the answer back.
+            Call::Liveness | Call::Validators => self.duties,
             Call::Earnings => self.bulk,
             Call::Payout | Call::SyncCommittee => self.common,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,

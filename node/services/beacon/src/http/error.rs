@@ -421,9 +421,10 @@ impl BeaconError {
     pub fn is_not_found(&self) -> bool {
         match self {
             Self::AllFailed { attempts, .. } => {
-                // Optimistic nodes and nodes on another branch do not count either way.
-                let has_no_word =
-                    |error: &CallError| matches!(error, CallError::Optimistic | CallError::OtherBranch);
+                // Optimistic nodes and nodes that are left out do not count either way.
+                let has_no_word = |error: &CallError| {
+                    matches!(error, CallError::Optimistic | CallError::OtherBranch | CallError::Unconfirmed)
+                };
                 self.is_not_found_somewhere()
                     && attempts.iter().all(|(_, error)| error.is_not_found() || has_no_word(error))
             }

@@ -81,8 +81,8 @@ pub struct Health {
     pub head_slot: Option<Slot>,
     /// The node's verified heads.
     pub(crate) history: HeadHistory,
-    /// Whether the node was on another branch at the last check, so that only changes are logged.
-    pub was_on_other_branch: bool,
+    /// Why the node was left out at the last check, so that only changes are logged.
+    pub left_out_because: Option<&'static str>,
     /// When the last head event came.
     pub told_at: Option<Instant>,
     /// When the node last reported an optimistic block, unless a later sync report cleared that.
@@ -97,8 +97,6 @@ pub struct Health {
     pub(crate) lookup: Lookup,
     /// The last reported justified epoch. It is kept while the node is down, behind or optimistic.
     pub justified: Option<Epoch>,
-    /// Since when finality requests have failed.
-    pub finality_fails_since: Option<Instant>,
     /// Calls rejected while the node is syncing or optimistic, by name: when each may be retried, and the
     /// error.
     pub resting: BTreeMap<&'static str, (Instant, CallError)>,
@@ -156,13 +154,14 @@ impl Health {
         self.head_slot.filter(|_| self.sync.is_some_and(|sync| sync.is_synced()) && !self.is_optimistic())
     }
 
-    /// Summarises the node's chain.
+    /// Summarises the node's chain, whatever its other routes do.
     pub(crate) fn report(&self, now: Instant, keep_up: Duration) -> Report {
         Report {
             head: self.verified_head().or_else(|| Some(self.history.newest()?.slot)),
             history: self.history.clone(),
             syncing_head: self.head_slot.filter(|_| self.is_syncing() && !self.is_optimistic()),
             is_serving: self.verified_head().is_some(),
+            is_failing: false,
             is_reliable: self.is_reliable(),
             has_kept_up: self.has_kept_up(now, keep_up),
         }

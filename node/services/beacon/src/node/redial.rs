@@ -4,6 +4,7 @@
 //! A single failure changes nothing: it may come in the middle of a duty, which needs the open connections.
 //! The event streams are reopened only once the node is ready, so a node that syncs for hours keeps its own.
 
+use crate::http::call::Call;
 use crate::node::Node;
 use crate::node::health::FAR_BEHIND;
 use crate::node::supervise::Supervision;
@@ -53,10 +54,10 @@ impl Redial {
 }
 
 fn is_troubled(supervision: &Supervision, node: &Node) -> bool {
-    let is_unready = supervision.why_not_ready(node).is_some();
+    let is_unready = supervision.why_not_ready(node).is_some() || node.is_failing(Call::AttestationData);
     let health = node.health();
     let may_pass = health.is_awaited()
         || health.is_briefly_optimistic(std::time::Instant::now(), supervision.budgets.probe);
     let has_stalled = health.sync.is_some_and(|sync| sync.distance > FAR_BEHIND);
-    (is_unready && !may_pass) || has_stalled || health.was_on_other_branch
+    (is_unready && !may_pass) || has_stalled || health.left_out_because.is_some()
 }

@@ -3,6 +3,7 @@
 use crate::belief::branches::Branches;
 use crate::belief::history::Block;
 use crate::belief::{Belief, Report};
+use crate::http::call::Call;
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
 use crate::node::chain::slot_now;
@@ -120,23 +121,26 @@ impl NodeSet {
 }
 
 impl Members {
-    /// Computes the chosen head and each node's standing. Heads after `horizon`, or in the future, are
-    /// ignored.
-    pub fn belief(&self, supervision: &Supervision, horizon: Option<Slot>) -> Belief {
+    /// Computes the chosen head and each node's standing for a kind of call. Heads after `horizon`, or in the
+    /// future, are ignored.
+    pub fn belief_for(&self, supervision: &Supervision, call: Call, horizon: Option<Slot>) -> Belief {
         let spec = supervision.agreement.spec();
         let horizon = horizon.or_else(|| Some(slot_now(spec.as_ref()?).next())).unwrap_or_default();
         let slots_per_epoch = spec.map_or(1, |spec| spec.preset.slots_per_epoch());
-        let reports = self.nodes.iter().map(|node| report(supervision, node)).collect();
-        let belief = Belief::new(reports, &self.branches.lock(), self.agreement, slots_per_epoch, horizon);
+        let reports = self.nodes.iter().map(|node| report(supervision, node, call)).collect();
+        Belief::new(reports, &self.branches.lock(), self.agreement, slots_per_epoch, horizon)
+    }
+
+    /// The belief that attestations follow, and that the status shows. Logs who is left out.
+    pub fn belief(&self, supervision: &Supervision) -> Belief {
+        let belief = self.belief_for(supervision, Call::AttestationData, None);
         for node in self.nodes.iter() {
             let why = why_left_out(&belief, node.id);
-            let was_apart = std::mem::replace(&mut node.health().was_on_other_branch, why.is_some());
-            match (was_apart, why) {
-                (false, Some(why)) => tracing::warn!(node = %node.name, "{why}"),
-                (true, None) => {
-                    tracing::info!(node = %node.name, "beacon node is on the chosen branch again");
-                }
-                (true, Some(_)) | (false, None) => {}
+            let before = std::mem::replace(&mut node.health().left_out_because, why);
+            match why {
+                _ if why == before => {}
+                Some(why) => tracing::warn!(node = %node.name, "{why}"),
+                None => tracing::info!(node = %node.name, "beacon node is on the chosen branch again"),
             }
         }
         belief
@@ -144,12 +148,14 @@ impl Members {
 }
 
 /// A node that is not on our chain has no say. One that was not reached since a reload has its former heads.
-fn report(supervision: &Supervision, node: &Node) -> Report {
+fn report(supervision: &Supervision, node: &Node, call: Call) -> Report {
     let may_ask = supervision.may_ask(node);
+    let is_failing = node.is_failing(call);
+    let is_late = node.routes().is_late(call);
     let health = node.health();
-    if may_ask || health.identity == Identity::Unverified {
-        health.report(std::time::Instant::now(), supervision.budgets.keep_up)
-    } else {
-        Report::default()
+    if !may_ask && health.identity != Identity::Unverified {
+        return Report::default();
     }
+    let report = health.report(std::time::Instant::now(), supervision.budgets.keep_up);
+    Report { is_failing, is_reliable: report.is_reliable && !is_late, ..report }
 }

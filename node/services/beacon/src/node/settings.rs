@@ -77,7 +77,7 @@ pub(crate) fn build_nodes(settings: &Settings) -> Result<Vec<Arc<Node>>, Setting
     let build = |(position, url): (usize, &Url)| {
         let http = Http::new(url, settings.budgets.connect, settings.budgets.idle)?;
         let place = BuildHasherDefault::<DefaultHasher>::new().hash_one(Address::place(url));
-        Ok(Arc::new(Node::new(NodeId(position), NodeName::of(url), place, http)))
+        Ok(Arc::new(Node::new(NodeId(position), NodeName::of(url), place, http, settings.budgets.clone())))
     };
     urls.iter().enumerate().map(build).collect()
 }

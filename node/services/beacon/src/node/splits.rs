@@ -1,9 +1,9 @@
 //! Runs [`crate::belief::compare`] against the beacon nodes, and keeps a split on disk.
 
-use crate::belief::Belief;
 use crate::belief::branches::Branches;
 use crate::belief::compare::{Chains, NoAnswer, confirm, review};
 use crate::belief::history::Block;
+use crate::belief::{Belief, Standing};
 use crate::http::call::Call;
 use crate::http::error::CallError;
 use crate::http::event::NodeId;
@@ -11,12 +11,11 @@ use crate::node::heads::{self, Header};
 use crate::node::set::{Members, NodeSet};
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
-use std::fmt::Display;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use types::Slot;
 use types::beacon::AttestationData;
 
@@ -25,6 +24,8 @@ pub(crate) struct LiveChains<'a> {
     pub members: &'a Members,
     pub supervision: &'a Supervision,
     pub deadline: Instant,
+    /// The node whose attestation data wait for these requests. The others get little time to answer.
+    pub waiting: Option<NodeId>,
 }
 
 impl LiveChains<'_> {
@@ -37,26 +38,40 @@ impl LiveChains<'_> {
             return Ok(data);
         }
         self.supervision.heads_changed.notify_one();
-        let is_unconfirmed = self.belief().is_unconfirmed(node);
+        let is_unconfirmed = self.belief().standing(node, data.slot) != Standing::OtherBranch;
         Err(if is_unconfirmed { CallError::Unconfirmed } else { CallError::OtherBranch })
     }
 
-    /// `None` if the node has no such block, or refuses the endpoint.
-    async fn header(&self, node: NodeId, block: impl Display) -> Result<Option<Header>, NoAnswer> {
-        let node = self.members.nodes.get(node.0).filter(|node| !node.health().is_lost()).ok_or(NoAnswer)?;
-        let request = heads::request(block).optional_if(true);
-        let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.of(Call::Header).total);
-        match node.ask(Call::Header, &request, deadline, heads::read_header).await {
-            Ok(header) => Ok(Some(header)),
-            Err(error) if error.is_final() => Ok(None),
-            Err(_) => Err(NoAnswer),
+    /// The header of a slot, or else of the head. `None` if the node names no block of that slot.
+    async fn header(&self, id: NodeId, slot: Option<Slot>) -> Result<Option<Header>, NoAnswer> {
+        let node = self.members.nodes.get(id.0).filter(|node| !node.health().is_lost()).ok_or(NoAnswer)?;
+        let budgets = &self.supervision.budgets;
+        let request = slot.map_or_else(|| heads::request("head"), heads::request).optional_if(true);
+        let deadline = self.deadline.min(Instant::now() + budgets.of(Call::Header).total);
+        let asking = node.ask(Call::Header, &request, deadline, heads::read_header);
+        let answer = if self.waiting.is_none_or(|waiting| waiting == id) {
+            asking.await
+        } else if node.routes().is_late(Call::Header) {
+            return Err(NoAnswer);
+        } else {
+            timeout(budgets.common.hedge_delay, asking).await.map_err(|_| NoAnswer)?
+        };
+        let error = match answer {
+            Ok(header) => return Ok(Some(header)),
+            Err(error) => error,
+        };
+        // Other callers can do without headers, so only here does a refusal count. Every node has a head.
+        let is_empty_slot = slot.is_some() && error.is_final();
+        if matches!(error, CallError::Status { .. }) && !is_empty_slot {
+            node.routes().note_failure(Call::Header, &error);
         }
+        if is_empty_slot { Ok(None) } else { Err(NoAnswer) }
     }
 }
 
 impl Chains for LiveChains<'_> {
     fn belief(&self) -> Belief {
-        self.members.belief(self.supervision, None)
+        self.members.belief(self.supervision)
     }
 
     fn with_branches<T>(&self, work: impl FnOnce(&mut Branches) -> T) -> T {
@@ -64,7 +79,7 @@ impl Chains for LiveChains<'_> {
     }
 
     async fn block_at(&self, node: NodeId, slot: Slot) -> Result<Option<Block>, NoAnswer> {
-        let Some(header) = self.header(node, slot).await? else { return Ok(None) };
+        let Some(header) = self.header(node, Some(slot)).await? else { return Ok(None) };
         let block = Block { slot: header.slot, root: header.root.ok_or(NoAnswer)? };
         Ok((header.is_canonical && header.slot <= slot).then_some(block))
     }
@@ -72,7 +87,7 @@ impl Chains for LiveChains<'_> {
     async fn read_head(&self, id: NodeId) -> Result<(), NoAnswer> {
         let node = self.members.nodes.get(id.0).ok_or(NoAnswer)?;
         let before = node.health().history.newest();
-        let Some(Header { root: Some(root), slot, optimistic, .. }) = self.header(id, "head").await? else {
+        let Some(Header { root: Some(root), slot, optimistic, .. }) = self.header(id, None).await? else {
             return Err(NoAnswer);
         };
         self.supervision.heads.note(root, slot);
@@ -103,10 +118,10 @@ pub(crate) async fn watch_branches(
         let members = Arc::clone(&sets.borrow().members);
         // A node that hangs on its head leaves the others time for their comparison.
         let deadline = Instant::now() + budget.total.saturating_mul(2);
-        review(&LiveChains { members: &members, supervision: &supervision, deadline }, budget.hedge_delay)
-            .await;
+        let chains = LiveChains { members: &members, supervision: &supervision, deadline, waiting: None };
+        review(&chains, budget.hedge_delay).await;
         // Logs what has changed.
-        members.belief(&supervision, None);
+        members.belief(&supervision);
         let split = members.branches.lock().split();
         let Some(file) = file.clone().filter(|_| split != stored) else { continue };
         match tokio::task::spawn_blocking(move || store(&file, split)).await {

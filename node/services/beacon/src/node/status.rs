@@ -8,6 +8,7 @@ use crate::node::Node;
 use crate::node::chain::slot_now;
 use crate::node::informed::WRONG_RECIPIENT;
 use crate::node::relay::RelayState;
+use crate::node::routes::Unanswered;
 use crate::node::score::Score;
 use crate::node::sightings::Times;
 use crate::node::stream::NO_EVENTS;
@@ -21,13 +22,25 @@ const OTHER_BRANCH: &str = "beacon nodes are on different branches: this one is 
  and list a node of that branch first in beacon.urls";
 
 /// Advice for a beacon node whose chain could not be compared.
-const UNCONFIRMED: &str = "branch not confirmed: this beacon node is not used until its chain can be compared with that of the one \
- before it in beacon.urls. Both must serve /eth/v1/beacon/headers. If that one is gone for good, remove it";
+const UNCONFIRMED: &str = "branch not confirmed: its chain could not be compared with that of the beacon node before it in \
+ beacon.urls, so it is not used for now. This is no sign of a split. Let both serve /eth/v1/beacon/headers";
 
 /// Why none of a node's responses is used, with advice.
 pub(crate) fn why_left_out(belief: &Belief, node: NodeId) -> Option<&'static str> {
-    (belief.standing(node, Slot(0)) == Standing::OtherBranch)
-        .then(|| if belief.is_unconfirmed(node) { UNCONFIRMED } else { OTHER_BRANCH })
+    match belief.standing(node, Slot(0)) {
+        Standing::OtherBranch => Some(OTHER_BRANCH),
+        Standing::Unconfirmed => Some(UNCONFIRMED),
+        Standing::InStep | Standing::Behind | Standing::Unknown => None,
+    }
+}
+
+/// Says what a node does not answer, with advice.
+pub(crate) fn describe_unanswered(unanswered: &[Unanswered]) -> String {
+    let calls: Vec<_> = unanswered.iter().map(|one| format!("{} ({})", one.call, one.why)).collect();
+    format!(
+        "does not answer {}, although it reports that it is synced. Check its log and any proxy in front of it, or restart it",
+        calls.join(", ")
+    )
 }
 
 /// The status of all beacon nodes, in the order in which they would be asked; unusable ones last.
@@ -61,7 +74,7 @@ pub struct NodeStatus {
     pub head_slot: Option<Slot>,
     /// How its chain compares with the chosen one, up to the previous slot.
     pub standing: Standing,
-    /// Why it is left out, if its standing is [`Standing::OtherBranch`].
+    /// Why it is left out, if its standing is [`Standing::OtherBranch`] or [`Standing::Unconfirmed`].
     pub left_out_because: Option<&'static str>,
     /// Whether it is syncing; `None` while unknown.
     pub syncing: Option<bool>,
@@ -86,6 +99,8 @@ pub struct NodeStatus {
     pub fee_recipients_refused: Option<String>,
     /// Whether the node's event stream misses heads with every set of topics.
     pub lacks_events: bool,
+    /// The calls that it keeps failing although its sync report looks well.
+    pub unanswered: Vec<Unanswered>,
 }
 
 /// A node's problem that stops no duty.
@@ -108,6 +123,10 @@ pub enum Trouble {
     Behind,
     /// It follows another branch.
     OtherBranch,
+    /// Its chain could not be compared.
+    Unconfirmed,
+    /// It leaves some calls unanswered.
+    Failing,
     /// Its `Date` header contradicts its blocks.
     WrongDate,
     /// It reports a block of the future.
@@ -132,6 +151,7 @@ impl NodeStatus {
         let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
         let (is_gloas, fee_recipients_refused) =
             (supervision.is_gloas(), supervision.recipients_refused(node));
+        let unanswered = node.unanswered();
         let health = node.health();
         let last_slot = spec.as_ref().map(|spec| slot_now(spec).saturating_sub(1)).unwrap_or_default();
         let times = spec.map(|spec| Times::new(&spec, Instant::now(), unix_micros()));
@@ -164,6 +184,7 @@ impl NodeStatus {
             fee_recipients_refused: fee_recipients_refused
                 .filter(|_| health.sync.is_some_and(|sync| sync.is_synced())),
             lacks_events: health.lacks_events(),
+            unanswered,
         }
     }
 
@@ -204,9 +225,7 @@ impl Status {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic, behind, on another branch or lacks a
-    /// fork, a wrong `Date`, a block of the future, no events, no relay or a failing one, refused fee
-    /// recipients.
+    /// Every [`Trouble`] of single nodes.
     #[must_use]
     pub fn notes(&self) -> Vec<Note> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
@@ -219,7 +238,18 @@ impl Status {
                     node.execution_problem().filter(|_| is_ready && node.outdated.is_none()),
                 ),
                 (Trouble::Behind, node.lag()),
-                (Trouble::OtherBranch, node.left_out_because.map(str::to_owned)),
+                (
+                    if node.standing == Standing::Unconfirmed {
+                        Trouble::Unconfirmed
+                    } else {
+                        Trouble::OtherBranch
+                    },
+                    node.left_out_because.map(str::to_owned),
+                ),
+                (
+                    Trouble::Failing,
+                    (!node.unanswered.is_empty()).then(|| describe_unanswered(&node.unanswered)),
+                ),
                 (Trouble::WrongDate, node.date_problem()),
                 (Trouble::FutureBlock, self.future_block(node)),
                 (Trouble::NoEvents, node.lacks_events.then(|| NO_EVENTS.to_owned())),

@@ -108,8 +108,8 @@ pub(crate) async fn follow(sets: watch::Receiver<NodeSet>, supervision: Arc<Supe
         let (supervision, sink, sets) = (Arc::clone(&supervision), Arc::clone(&sink), sets.clone());
         async move {
             let deliver = |event: BeaconEvent| {
-                let is_apart = sets.borrow().members.belief(&supervision, None).is_other_branch(event.node);
-                if !is_apart {
+                let is_left_out = sets.borrow().members.belief(&supervision).is_left_out(event.node);
+                if !is_left_out {
                     sink.deliver(event);
                 }
             };

@@ -27,12 +27,13 @@ use crate::node::redial::Redial;
 use crate::node::settings::Settings;
 use crate::node::slashing_stream::BLOCK_SLASHINGS;
 use crate::node::state;
+use crate::node::status::describe_unanswered;
 use crate::node::verdicts::Verdicts;
 use common::Backoff;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, broadcast, watch};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use types::Slot;
 
 /// State shared by all node supervisors.
@@ -116,6 +117,10 @@ impl Supervision {
         if sync.optimistic && sync.is_synced() && self.is_gloas() && self.may_ask(node) {
             sync.optimistic = !Box::pin(self.inspect_optimistic(node, "head")).await;
         }
+        // What it failed while it was down, syncing or optimistic says nothing of it now.
+        if node.health().verified_head().is_none() {
+            node.routes().clear();
+        }
         node.health().note_sync(sync, asked, std::time::Instant::now());
         self.heads_changed.notify_one();
         Ok(sync)
@@ -189,6 +194,7 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
     let mut recheck = Backoff::new(budgets.events_pause, budgets.probe);
     let mut is_warm = false;
     let mut redial = Redial::default();
+    let mut unanswered = Vec::new();
     loop {
         let is_redialled = redial.before_check(&supervision, &node);
         is_warm &= !is_redialled;
@@ -196,7 +202,8 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
         let stale = is_redialled
             || verified_at.is_none_or(|at| at.elapsed() >= budgets.reverify)
             || supervision.left_out(&node).is_some();
-        let round = run_health_check(&supervision, &node, stale, &mut is_warm).await;
+        let check = run_health_check(&supervision, &node, stale, &mut is_warm);
+        let round = counting_attempt(&supervision, &node, check).await;
         redial.after_check(&supervision, &node);
         supervision.agreement.note_attempt(node.id);
         if round == CheckResult::Verified && verified_at.is_none() && node.health().is_usable() {
@@ -213,6 +220,7 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
             CheckResult::Lost => None,
         };
         seen = log_readiness(&supervision, &node, seen);
+        unanswered = log_unanswered(&node, &unanswered);
         if round == CheckResult::Lost {
             sleep(budgets.retry).await;
             continue;
@@ -246,6 +254,21 @@ enum CheckResult {
     Answered,
     /// Did not answer.
     Lost,
+}
+
+/// Awaits a health check. The start waits no longer for a node that is slow on several routes than for one
+/// that is silent.
+async fn counting_attempt(
+    supervision: &Supervision,
+    node: &Node,
+    check: impl Future<Output = CheckResult>,
+) -> CheckResult {
+    let mut check = Box::pin(check);
+    if let Ok(result) = timeout(supervision.budgets.of(Call::Genesis).total, &mut check).await {
+        return result;
+    }
+    supervision.agreement.note_attempt(node.id);
+    check.await
 }
 
 /// Runs one health check. `is_warm` says whether the last one opened spare connections, which servers keep
@@ -314,6 +337,18 @@ async fn fetch_chain(node: &Node, deadline: impl Fn(Call) -> Instant) -> Result<
     let genesis = node.ask(Call::Genesis, &ask_genesis, deadline(Call::Genesis), chain::read_genesis).await?;
     let read = |reply: &_| ReportedChain::new(&chain::read_config(reply)?, genesis);
     node.ask(Call::Spec, &chain::spec_request(), deadline(Call::Spec), read).await
+}
+
+/// Logs when a node leaves a further call unanswered, or none any more. Returns those calls.
+fn log_unanswered(node: &Node, before: &[Call]) -> Vec<Call> {
+    let unanswered = node.unanswered();
+    let is_ready = node.health().why_not_ready().is_none();
+    if unanswered.iter().any(|one| !before.contains(&one.call)) {
+        tracing::warn!(name: common::NEVER_FOLDED, node = %node.name, "beacon node {}", describe_unanswered(&unanswered));
+    } else if unanswered.is_empty() && !before.is_empty() && is_ready {
+        tracing::info!(node = %node.name, "beacon node no longer fails requests");
+    }
+    unanswered.iter().map(|one| one.call).collect()
 }
 
 /// Logs a change in readiness, but not in the reason, whose figures change every round while a node syncs.

@@ -246,9 +246,9 @@ async fn a_node_that_lags_is_asked_only_when_the_others_fail() {
     assert_eq!(produce(&nodes).await.unwrap().node.as_str(), ahead.url);
     assert!(behind.seen(PATH).is_empty());
     ahead.on(PATH, Answer::Json(500, "{}".into()));
-    assert_eq!(produce(&nodes).await.unwrap().node.as_str(), behind.url);
     let error = nodes.produce_block(&patiently()).await.unwrap_err().to_string();
     assert!(error.contains("is behind"), "there is time to ask again: {error}");
+    assert_eq!(produce(&nodes).await.unwrap().node.as_str(), behind.url);
 }
 
 #[tokio::test]

@@ -70,15 +70,15 @@ async fn nodes_that_sync_or_are_optimistic_have_no_word() {
 }
 
 #[tokio::test]
-async fn a_node_that_could_dispute_it_is_waited_for_but_not_for_ever() {
-    let (a, b, failing) = (node(100, 11, &[]).await, node(100, 11, &[]).await, node(100, 10, &[]).await);
+async fn a_node_that_does_not_answer_counts_with_what_it_last_reported() {
+    let first = node(100, 10, &[]).await;
+    let failing = node(100, 11, &[]).await;
+    let nodes = connect(1, &[&first, &failing]).await;
+    assert!(nodes.justified().await.is_err());
     failing.on(PATH_FINALITY, Answer::Json(503, "{}".into()));
-    assert!(justified(1, &[&a, &failing]).await.is_err());
-    assert_eq!(justified(2, &[&a, &b, &failing]).await, Ok(11), "alone it could not");
-    let mut settings = settings(&[&a, &failing]);
-    settings.budgets.keep_up = Duration::ZERO;
-    let (nodes, _) = BeaconNodes::connect(&settings, ANYTHING).await.unwrap();
-    assert_eq!(nodes.justified().await, Ok(Epoch(11)));
+    let error = nodes.justified().await.unwrap_err().to_string();
+    assert!(error.contains("this beacon node last reported 11"), "{error}");
+    assert_eq!(justified(1, &[&first, &failing]).await, Ok(10), "it has reported nothing since this start");
 }
 
 /// Makes it slot 100 by our clock, in epoch 12, for an hour.

@@ -12,6 +12,7 @@ mod connect;
 mod events;
 mod forks;
 mod gloas;
+mod half_dead;
 mod hold;
 mod informed;
 mod justified;

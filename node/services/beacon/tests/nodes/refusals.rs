@@ -135,7 +135,7 @@ async fn a_node_that_is_known_to_be_down_gets_one_attempt_while_another_is_there
     }
     // A failed call has it probed.
     down.on(PATH_FINALITY, refusal(502, ""));
-    nodes.justified().await.unwrap_err();
+    nodes.justified().await.unwrap();
     until("it is missed", async || nodes.status().nodes.iter().any(|node| node.syncing.is_none())).await;
     nodes.subscribe_sync_committees(&seats()).await.unwrap_err();
     assert_eq!((there.seen(SEATS).len(), down.seen(SEATS).len()), (3, 1));

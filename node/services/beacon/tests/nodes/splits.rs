@@ -9,11 +9,11 @@ use std::time::Duration;
 use types::beacon::AttestationData;
 use types::{Checkpoint, CommitteeIndex, Encode, Epoch, Root, Slot};
 
-const HEADERS: &str = "/eth/v1/beacon/headers/";
+pub const HEADERS: &str = "/eth/v1/beacon/headers/";
 /// The slots of a chain's blocks. No two branches have a block in the same slot.
-type Chain = Vec<u64>;
+pub type Chain = Vec<u64>;
 
-fn root(slot: u64) -> Root {
+pub fn root(slot: u64) -> Root {
     Root::left_padding_from(&(slot + 1).to_be_bytes())
 }
 
@@ -22,15 +22,15 @@ fn last_until(chain: &[u64], slot: u64) -> u64 {
 }
 
 /// Up to slot 10 all have the same blocks.
-fn chain(own: impl IntoIterator<Item = u64>) -> Chain {
+pub fn chain(own: impl IntoIterator<Item = u64>) -> Chain {
     (0..=10).chain(own).collect()
 }
 
-fn valid() -> Chain {
+pub fn valid() -> Chain {
     chain([15, 20])
 }
 
-fn invalid() -> Chain {
+pub fn invalid() -> Chain {
     chain((11..=200).filter(|slot| slot % 5 != 0))
 }
 
@@ -56,7 +56,7 @@ fn data(chain: &[u64], seen: &Seen) -> Answer {
     Answer::Ssz(data.as_ssz_bytes())
 }
 
-fn follow(node: &FakeNode, chain: Chain) {
+pub fn follow(node: &FakeNode, chain: Chain) {
     let head = *chain.last().unwrap();
     let blocks = chain.clone();
     node.on(HEADERS, Answer::By(Arc::new(move |seen| header(&blocks, &seen.path[HEADERS.len()..]))));
@@ -65,7 +65,7 @@ fn follow(node: &FakeNode, chain: Chain) {
 }
 
 /// Follows the chain, and sends the event of its head.
-fn announce(node: &FakeNode, chain: Chain) {
+pub fn announce(node: &FakeNode, chain: Chain) {
     let head = *chain.last().unwrap();
     let dependent = |back: u64| root(last_until(&chain, (head / 8 * 8).saturating_sub(back)));
     let event = json!({
@@ -76,7 +76,7 @@ fn announce(node: &FakeNode, chain: Chain) {
     node.send_event(&format!("event: head\ndata: {event}\n\n"));
 }
 
-async fn node_on(chain: Chain) -> FakeNode {
+pub async fn node_on(chain: Chain) -> FakeNode {
     let node = FakeNode::start().await;
     follow(&node, chain);
     node
@@ -98,7 +98,7 @@ async fn reload(nodes: &BeaconNodes, list: &[&FakeNode]) {
     nodes.replace(nodes.try_others(&probing(list), Duration::from_millis(500)).await.unwrap());
 }
 
-fn standing(nodes: &BeaconNodes, node: &FakeNode) -> Standing {
+pub fn standing(nodes: &BeaconNodes, node: &FakeNode) -> Standing {
     nodes.status().nodes.iter().find(|one| one.name.as_str() == node.url).unwrap().standing
 }
 
@@ -116,7 +116,7 @@ async fn stop(nodes: &BeaconNodes, node: &FakeNode) {
 }
 
 /// Whose attestation data are taken, in an epoch that was not asked for before.
-async fn voter(nodes: &BeaconNodes) -> Option<String> {
+pub async fn voter(nodes: &BeaconNodes) -> Option<String> {
     static NEXT: AtomicU64 = AtomicU64::new(400);
     let slot = Slot(NEXT.fetch_add(8, Ordering::Relaxed));
     let answer = nodes.attestation_data(slot, CommitteeIndex(0), None).await;
@@ -159,33 +159,28 @@ async fn a_spare_that_cannot_show_its_chain_gives_no_new_source_and_is_named() {
 }
 
 #[tokio::test]
-async fn a_head_from_before_the_split_confirms_nothing() {
-    for silent in 0..2 {
-        let (first, spare, nodes) = pair(chain([]), chain([])).await;
-        let both = [&first, &spare];
-        for (place, blocks) in [valid(), invalid()].into_iter().enumerate() {
-            both[place].set_down(true);
-            follow(both[place], blocks);
-        }
-        both[silent].on(HEADERS, refusal(403, "not in your plan"));
-        both.iter().for_each(|node| node.set_down(false));
-        next_report(&first).await;
-        next_report(&spare).await;
-        for _ in 0..2 {
-            assert_ne!(voter(&nodes).await, Some(spare.url.clone()), "{silent}");
-        }
+async fn a_spares_head_from_before_the_split_confirms_nothing() {
+    let (first, spare, nodes) = pair(chain([]), chain([])).await;
+    spare.on(HEADERS, refusal(403, "not in your plan"));
+    spare.on(PATH_DATA, Answer::By(Arc::new(|seen| data(&invalid(), seen))));
+    spare.on(PATH_SYNCING, report(199, 0, &[]));
+    follow(&first, valid());
+    next_report(&first).await;
+    next_report(&spare).await;
+    for _ in 0..2 {
+        assert_ne!(voter(&nodes).await, Some(spare.url.clone()));
     }
 }
 
 #[tokio::test]
-async fn a_first_node_that_shows_no_head_but_is_up_is_not_passed_over() {
+async fn a_first_node_that_never_shows_a_head_has_no_say_like_one_that_is_down() {
     let first = node_on(valid()).await;
     let spare = node_on(invalid()).await;
     first.on(HEADERS, refusal(403, "not in your plan"));
     let nodes = connect(&probing(&[&first, &spare])).await;
-    assert_ne!(voter(&nodes).await, Some(spare.url.clone()));
-    first.set_down(true);
-    until_in_step(&nodes, &spare).await;
+    assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+    let named = format!("{}: does not answer header", first.url);
+    until("it is named", async || nodes.status().notes().iter().any(|note| note.text.contains(&named))).await;
 }
 
 #[tokio::test]

@@ -1,0 +1,187 @@
+//! Remembers how one beacon node has lately answered each kind of call, since its sync report may look well
+//! while other routes fail or hang.
+//!
+//! A node is *late* for a call whose last request took too long: no such request waits for it beside a node
+//! that has answered. It *fails* a call that it left unanswered twice in a row, and then counts as down for
+//! that call.
+//!
+//! **Bound**: one entry for each kind of call.
+
+use crate::http::call::Call;
+use crate::http::error::CallError;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// A single failure may be a hiccup.
+const FAILURES_IN_A_ROW: u32 = 2;
+
+/// Attestation data that keep taking so many times the patience are reported as too slow.
+const FAR_TOO_SLOW: u32 = 4;
+
+/// A call that a beacon node keeps leaving unanswered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unanswered {
+    /// The call.
+    pub call: Call,
+    /// Its last failure, or how long it took.
+    pub why: String,
+}
+
+#[derive(Debug)]
+struct Route {
+    asked_at: Instant,
+    is_late: bool,
+    /// The times of the last two requests, as far as they were far too slow.
+    slow: [Option<Duration>; 2],
+    failures: u32,
+    last_failure: Option<CallError>,
+}
+
+/// The recent results of one node's calls.
+#[derive(Debug)]
+pub(crate) struct Routes {
+    /// How long a result counts. A node that is asked last may not be asked again before that.
+    memory: Duration,
+    routes: BTreeMap<Call, Route>,
+}
+
+impl Routes {
+    pub const fn new(memory: Duration) -> Self {
+        Self { memory, routes: BTreeMap::new() }
+    }
+
+    /// Records how long a request took. After `patience` it was late.
+    pub fn note_pace(&mut self, call: Call, took: Duration, patience: Duration) {
+        let route = self.asked(call);
+        let is_slow = call == Call::AttestationData && took > patience.saturating_mul(FAR_TOO_SLOW);
+        route.is_late = took > patience;
+        route.slow = [route.slow[1], is_slow.then_some(took)];
+    }
+
+    /// Records that a request which is still under way is late.
+    pub fn note_overdue(&mut self, call: Call) {
+        self.asked(call).is_late = true;
+    }
+
+    pub fn note_answer(&mut self, call: Call) {
+        let route = self.asked(call);
+        route.failures = 0;
+        route.last_failure = None;
+    }
+
+    /// Records a response that was not read, which shows nothing of a node that sends garbage.
+    pub fn note_unread_answer(&mut self, call: Call) {
+        if !matches!(self.asked(call).last_failure, Some(CallError::Malformed(_))) {
+            self.note_answer(call);
+        }
+    }
+
+    pub fn note_failure(&mut self, call: Call, error: &CallError) {
+        let route = self.asked(call);
+        route.failures = route.failures.saturating_add(1);
+        route.last_failure = Some(error.clone());
+    }
+
+    /// Forgets everything, for a node that was down, syncing or optimistic.
+    pub fn clear(&mut self) {
+        self.routes.clear();
+    }
+
+    pub fn is_late(&self, call: Call) -> bool {
+        self.recent(call).is_some_and(|route| route.is_late)
+    }
+
+    pub fn fails(&self, call: Call) -> bool {
+        self.failure(call).is_some()
+    }
+
+    /// The calls that the node fails or answers far too slowly, of those that duties need.
+    pub fn unanswered(&self) -> Vec<Unanswered> {
+        let needed = self.routes.keys().copied().filter(|call| call.shows_illness());
+        needed.filter_map(|call| Some(Unanswered { call, why: self.complaint(call)? })).collect()
+    }
+
+    fn complaint(&self, call: Call) -> Option<String> {
+        match (self.failure(call), self.recent(call)?.slow) {
+            (Some(error), _) => Some(error.to_string()),
+            (None, [Some(_), Some(took)]) => Some(format!("too slow: {} ms", took.as_millis())),
+            (None, _) => None,
+        }
+    }
+
+    fn failure(&self, call: Call) -> Option<&CallError> {
+        self.recent(call).filter(|route| route.failures >= FAILURES_IN_A_ROW)?.last_failure.as_ref()
+    }
+
+    fn recent(&self, call: Call) -> Option<&Route> {
+        self.routes.get(&call).filter(|route| route.asked_at.elapsed() < self.memory)
+    }
+
+    fn asked(&mut self, call: Call) -> &mut Route {
+        let asked_at = Instant::now();
+        let unknown = Route { asked_at, is_late: false, slow: [None; 2], failures: 0, last_failure: None };
+        let route = self.routes.entry(call).or_insert(unknown);
+        route.asked_at = asked_at;
+        route
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CALL: Call = Call::AttestationData;
+    const MEMORY: Duration = Duration::from_secs(768);
+
+    fn failed_twice(error: &CallError) -> Routes {
+        let mut routes = Routes::new(MEMORY);
+        routes.note_failure(CALL, error);
+        assert!(!routes.fails(CALL));
+        routes.note_failure(CALL, error);
+        routes
+    }
+
+    #[test]
+    fn only_an_answer_to_the_same_call_ends_its_failure() {
+        let mut routes = failed_twice(&CallError::Timeout);
+        routes.note_answer(Call::Syncing);
+        assert_eq!(routes.unanswered(), [Unanswered { call: CALL, why: "request timed out".into() }]);
+        routes.note_unread_answer(CALL);
+        assert!(!routes.fails(CALL));
+    }
+
+    #[test]
+    fn garbage_ends_only_with_a_response_that_was_read() {
+        let mut routes = failed_twice(&CallError::malformed("no JSON"));
+        routes.note_unread_answer(CALL);
+        assert!(routes.fails(CALL));
+        routes.note_answer(CALL);
+        assert!(!routes.fails(CALL));
+    }
+
+    #[test]
+    fn a_slow_node_is_late_at_once_and_named_when_it_is_far_too_slow_twice() {
+        let mut routes = Routes::new(MEMORY);
+        let mut after = |millis| {
+            routes.note_pace(CALL, Duration::from_millis(millis), Duration::from_millis(500));
+            assert!(!routes.fails(CALL));
+            (routes.is_late(CALL), routes.unanswered().pop().map(|one| one.why))
+        };
+        assert_eq!(after(2_000), (true, None));
+        assert_eq!(after(3_000), (true, None));
+        assert_eq!(after(2_500), (true, Some("too slow: 2500 ms".into())));
+        assert_eq!(after(500), (false, None));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_is_not_asked_gets_one_new_chance() {
+        let mut routes = failed_twice(&CallError::Timeout);
+        routes.note_overdue(CALL);
+        assert!(routes.is_late(CALL) && !routes.is_late(Call::Header));
+        tokio::time::advance(MEMORY).await;
+        assert!(!routes.fails(CALL) && !routes.is_late(CALL));
+        routes.note_failure(CALL, &CallError::Timeout);
+        assert!(routes.fails(CALL));
+    }
+}
