@@ -22,9 +22,10 @@ pub enum HistoryTable {
     /// `restored` exists from a restore until the node has ruled out a duplicate instance. `last_slot`, if
     /// present, is the last slot in which the node may have sent a message, u64. A standby group adds `group`
     /// (schema 3). A slashing brake is a row `brake/`, owner 20, validator key 48: released u8 (0 or 1),
-    /// then the epoch of its end, u64, if it has one. A watch for a second signer is a row `watch/`,
-    /// validator key 48: the first epoch after its wait, the epoch in which one was last closed, and the last
-    /// in which it was live, each u64.
+    /// then the epoch of its end, u64, if it has one. After a double vote the first byte is 2 or 3, and the
+    /// first and last epoch whose double votes it answers, each u64, come before that end. A watch for a
+    /// second signer is a row `watch/`, validator key 48: the first epoch after its wait, an epoch in which
+    /// its committee was heard, and the last in which it was live, each u64.
     Binding,
     /// Each share's source, target and slot watermarks.
     Marks,

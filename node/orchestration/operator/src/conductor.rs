@@ -38,7 +38,7 @@ use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, set_outcome};
 use crate::monitor::lag;
-use crate::monitor::state::{MonitorState, SlotMonitors};
+use crate::monitor::state::SlotMonitors;
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{BeaconTimes, max_plausible_slot};
@@ -47,6 +47,7 @@ use crate::safety::duplicate_instance::{DuplicateInstance, SearchStage};
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::liveness::LivenessWatch;
+use crate::safety::signing_guards::SigningGuards;
 use crate::safety::used_slots::SentSlots;
 use crate::schedule::DutyScheduler;
 use crate::schedule::begun_preferences::{StartedPreferences, read_preference_records};
@@ -113,7 +114,7 @@ pub struct SafetyConfig {
     /// Whether all validators must pass the doppelganger check after a start. New ones always must.
     pub doppelganger: bool,
     /// Whether the node stops when it detects a duplicate instance of this operator.
-    pub second_copy: bool,
+    pub detect_duplicate_instance: bool,
     /// Maximum age of the last execution block whose SSV contract events we have synced. If that block is
     /// older, this node signs no attestations or blocks. `None` means one epoch.
     pub registry_max_age: Option<Duration>,
@@ -166,7 +167,8 @@ impl OperatorService {
             ledger: Arc::clone(&context.ledger),
             journal: context.journal.clone(),
             log: parts.log,
-            guards: Arc::clone(&context.guards),
+            monitors: Arc::clone(&context.monitors),
+            doppelganger: context.doppelganger.clone(),
             freshness: context.freshness.clone(),
             verdicts: VerdictCounters::default(),
             drops: context.drops.clone(),
@@ -191,7 +193,7 @@ impl OperatorService {
             used: used.clone(),
         };
         let schedule = DutyScheduler {
-            searcher: parts.safety.second_copy.then(|| Arc::new(searcher)),
+            searcher: parts.safety.detect_duplicate_instance.then(|| Arc::new(searcher)),
             context: Arc::clone(&context),
             duty_cache: Arc::clone(duty_cache),
             routes: Arc::clone(&routes),
@@ -206,13 +208,12 @@ impl OperatorService {
             clock: Arc::clone(&context.clock),
             beacon: parts.beacon.clone(),
             statuses: context.statuses.clone(),
-            directory: Arc::clone(&context.directory),
+            registry_snapshot: Arc::clone(&context.directory),
             duty_cache: Arc::clone(duty_cache),
             freshness: context.freshness.clone(),
             vault: parts.vault,
-            rule: context.guards.watch.clone(),
+            doppelganger: context.doppelganger.clone(),
             lease: parts.identity.claimed_slots().map(|claims| Arc::clone(&claims.lease)),
-            recalled: BTreeSet::new(),
         };
         let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
         let ranking = PriorityUpdater::new(parts.serve_last);
@@ -278,7 +279,7 @@ fn restore_sent_slots(parts: &OperatorInputs, clock: &SlotClock) -> Result<(Slot
     } else {
         SentSlots::at_startup(rules, unix_millis(), &witness, vault.last_send_slot()?)
     };
-    if safety.second_copy {
+    if safety.detect_duplicate_instance {
         let now = clock.slot();
         identity
             .duplicate_detector()
@@ -306,16 +307,20 @@ fn build_shared_context(
     let exits = Arc::new(ExitTracker::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
     ledger.load_last_journal_slot(log);
-    let watch = DoppelgangerHandle::new(safety.doppelganger);
-    let guards = Arc::new(MonitorState::new(watch.clone()));
+    let doppelganger = DoppelgangerHandle::new(safety.doppelganger);
     let nodes = beacon.clone();
     let freshness =
         RegistryFreshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
             .with_head_slot_source(move || BeaconTimes::from_status(&nodes.status()).newest_block);
-    let signer = DutySigner::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
-        .with_beacon_nodes(beacon.clone())
-        .with_validator_owners(Arc::clone(&directory))
-        .with_pool(identity.is_local().then(|| pool.clone()));
+    let guards = SigningGuards::new(
+        Arc::clone(clock),
+        beacon.clone(),
+        Arc::clone(vault),
+        Arc::clone(&directory),
+        freshness.clone(),
+        doppelganger.clone(),
+    );
+    let signer = DutySigner::new(guards, identity.is_local().then(|| pool.clone()));
     let (aggregates, contributions, registering) = start_submission_batchers(beacon, clock.times());
     let batch_delay = clock.times().deferred_batch();
     let worker = RecombineWorker::new(pool.clone());
@@ -356,7 +361,8 @@ fn build_shared_context(
         statuses: ValidatorStatuses::default(),
         proposals: parts.proposals.clone(),
         skips_silent_leaders: parts.skips_silent_leaders,
-        guards,
+        monitors: Arc::default(),
+        doppelganger,
         freshness,
         runtime: tokio::runtime::Handle::current(),
     });
@@ -387,7 +393,7 @@ impl Overview {
             clock: Arc::clone(&self.clock),
             duty_cache: Arc::clone(&self.duty_cache),
             wake_fetcher: Arc::clone(&fetcher.wake_fetcher),
-            guards: Arc::clone(&self.guards),
+            monitors: Arc::clone(&self.monitors),
             heads,
         };
         (fetcher, head_events, seen_heads)
@@ -417,7 +423,7 @@ impl Overview {
             beacon: beacon.clone(),
             statuses: self.statuses.clone(),
             directory: Arc::clone(&self.directory),
-            guards: Arc::clone(&self.guards),
+            state: Arc::clone(&self.monitors),
             freshness: self.freshness.clone(),
             ledger: Arc::clone(&self.ledger),
             stopped: Box::new(move || signer.as_ref().map(DutySigner::disabled_shares).unwrap_or_default()),
@@ -426,7 +432,7 @@ impl Overview {
 
     /// Returns the task that measures CPU lag: how long a job waits before it gets to run.
     pub(crate) fn cpu_lag_task(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
-        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), self.clock.times())
+        lag::monitor_cpu_lag(Arc::clone(&self.monitors), pool, self.journal.clone(), self.clock.times())
     }
 }
 

@@ -20,6 +20,7 @@ use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::drops::DropCounters;
 use crate::intake::verdicts::{GossipCounts, VerdictCounters};
+use crate::ledger::committee_votes::DoubleVote;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::recent_inclusion::RoleInclusion;
 use crate::ledger::{DutyCounts, Ledger};
@@ -28,7 +29,7 @@ use crate::monitor::registration_mismatch::RegistrationMismatch;
 use crate::monitor::results::DutyOutcomes;
 use crate::monitor::state::MonitorState;
 use crate::safety::clock_offset::ClockState;
-use crate::safety::doppelganger::DoppelgangerStatus;
+use crate::safety::doppelganger::{DoppelgangerHandle, DoppelgangerStatus};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::freshness::{RegistryAge, RegistryFreshness};
 use crate::state::condition::{self, AssignedValidator, ValidatorCondition};
@@ -151,7 +152,8 @@ pub struct Overview {
     pub(crate) ledger: Arc<Ledger>,
     pub(crate) journal: JournalWriter,
     pub(crate) log: DutyLog,
-    pub(crate) guards: Arc<MonitorState>,
+    pub(crate) monitors: Arc<MonitorState>,
+    pub(crate) doppelganger: DoppelgangerHandle,
     pub(crate) freshness: RegistryFreshness,
     pub(crate) verdicts: VerdictCounters,
     pub(crate) drops: DropCounters,
@@ -171,7 +173,7 @@ impl Overview {
     /// Returns a snapshot of the node's status.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
+        let (directory, epoch, monitors) = (self.directory.load(), self.clock.epoch(), &self.monitors);
         let detector = self.signing.as_ref().map(|context| context.identity.duplicate_detector());
         let searching = detector.and_then(|detector| match *detector.subscribe_to_stage().borrow() {
             SearchStage::Hidden { peers } => Some(peers),
@@ -193,7 +195,7 @@ impl Overview {
         // failed, or no cluster is attesting successfully. Otherwise anyone could make it unready just by
         // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
-        let observation = guards.watch.lock().status(epoch);
+        let observation = self.doppelganger.lock().status(epoch);
         let reconnect_time = Duration::from_millis(self.clock.slot_millis().saturating_mul(RECONNECT_SLOTS));
         Status {
             known_validators: directory.validator_count(),
@@ -204,7 +206,7 @@ impl Overview {
             has_just_searched: detector
                 .and_then(|detector| detector.time_since_first_search())
                 .is_some_and(|time| time < reconnect_time),
-            was_just_idle: guards
+            was_just_idle: monitors
                 .committees
                 .last_idle_slot()
                 .is_some_and(|idle| (idle..=idle.saturating_add(FIRST_VALIDATOR_SLOTS)).contains(&slot)),
@@ -221,12 +223,12 @@ impl Overview {
             drops: self.drops.counts(),
             observation,
             registry_age: self.freshness.age(),
-            clock: guards.clock_state(),
-            disagreements: guards.disagreements.all(),
-            strange_blocks: guards.wrong_fee_recipient_count(),
-            results: guards.results.summarise(slot, self.clock.slots_per_epoch()),
+            clock: monitors.clock_state(),
+            disagreements: monitors.disagreements.all(),
+            strange_blocks: monitors.wrong_fee_recipient_count(),
+            results: monitors.results.summarise(slot, self.clock.slots_per_epoch()),
             inclusion: self.ledger.recent_inclusion(),
-            lag: guards.cpu_lag(),
+            lag: monitors.cpu_lag(),
             waiting_shares: self.waiting_share_count(),
             open_sources: signer.map_or(0, |signer| signer.count_awaiting_justified_epoch()),
             held_after_moves: signer.map_or(0, |signer| signer.pending_handover_count()),
@@ -257,7 +259,7 @@ impl Overview {
         if !directory.has_several_owners {
             return 0;
         }
-        let watch = self.guards.watch.lock();
+        let watch = self.doppelganger.lock();
         let known = self.statuses.snapshot();
         let mut count = 0_usize;
         let mut signs = false;
@@ -284,7 +286,7 @@ impl Overview {
     /// messages in committees whose attestations have been succeeding are used as evidence.
     fn peer_slot_if_ahead(&self, directory: &RegistrySnapshot, now: Slot) -> Option<Slot> {
         let ranks = self.priority_table();
-        self.guards.quorums.peer_slot_if_ahead(directory, now, |committee| {
+        self.monitors.quorums.peer_slot_if_ahead(directory, now, |committee| {
             ranks.committee_priority(committee) == PriorityTier::Established
         })
     }
@@ -357,16 +359,16 @@ impl Overview {
         let now = self.clock.epoch();
         for one in &mut all {
             one.observed =
-                one.index.and_then(|index| self.guards.watch.lock().liveness_if_withheld(index, now));
+                one.index.and_then(|index| self.doppelganger.lock().liveness_if_withheld(index, now));
         }
-        all.extend(self.guards.conditions.removed_validators());
+        all.extend(self.monitors.conditions.removed_validators());
         all
     }
 
     /// Returns how many times our validators have entered the status `condition` since the node started.
     #[must_use]
     pub fn transition_count(&self, condition: ValidatorCondition) -> u64 {
-        self.guards.conditions.transition_count(condition)
+        self.monitors.conditions.transition_count(condition)
     }
 
     /// Returns the beacon chain status of the validators on our subnets.
@@ -408,6 +410,11 @@ impl Overview {
     /// [`LogError`] if the journal is not readable.
     pub fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, LogError> {
         self.ledger.records_from_memory_or_journal(slot, selection, &self.log)
+    }
+
+    /// Removes and returns the newest suspected double vote.
+    pub fn take_double_vote(&self) -> Option<DoubleVote> {
+        self.ledger.take_double_vote()
     }
 
     /// Returns the numbers of scheduled, submitted, failed and running duties since the node started.

@@ -1,6 +1,5 @@
 //! The guards that keep this operator from signing wrongly. What only observes is in [`crate::monitor`].
 
-pub(crate) mod arming;
 pub(crate) mod clock_check;
 pub(crate) mod clock_offset;
 pub(crate) mod doppelganger;
@@ -10,7 +9,8 @@ pub(crate) mod handover;
 pub(crate) mod identity;
 pub(crate) mod lease;
 pub(crate) mod liveness;
-pub(crate) mod slashable;
+pub(crate) mod share_loader;
+pub(crate) mod signing_guards;
 pub(crate) mod used_slots;
 
 #[cfg(test)]

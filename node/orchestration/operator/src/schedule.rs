@@ -263,7 +263,8 @@ impl DutyScheduler {
         }
         let snapshot = self.snapshot();
         let watermarks = self.share_watermarks(slot, &snapshot).await;
-        for (committee, plan) in self.plan_duties(slot, &snapshot, &watermarks) {
+        for (committee, mut plan) in self.plan_duties(slot, &snapshot, &watermarks) {
+            plan.remove_followed();
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // If the process was suspended (`why` is `None`), count the missed committee duty as a failure in
             // the node's health status. Other reasons for skipping a slot are reported there separately.
@@ -298,12 +299,14 @@ impl DutyScheduler {
     /// Sheds load by removing aggregates and sync contributions from `plans`, if the node is short of CPU
     /// time and has recently failed attestations or sync committee messages.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, DutyPlan>) {
-        let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
-        if guards.cpu_lag().is_starved
-            && guards.results.summarise(slot, network.slots_per_epoch()).failed_here > 0
+        let (monitors, network) = (&self.context.monitors, &self.context.clock.rules().network);
+        if monitors.cpu_lag().is_starved
+            && monitors.results.summarise(slot, network.slots_per_epoch()).failed_here > 0
         {
             for (committee, plan) in plans.iter_mut().filter(|(_, plan)| !plan.candidates.is_empty()) {
-                self.fail_duties(slot, *committee, &std::mem::take(&mut plan.candidates), Some(OVERLOADED));
+                let shed: Vec<_> = plan.followed.owed(&plan.candidates).cloned().collect();
+                plan.candidates.clear();
+                self.fail_duties(slot, *committee, &shed, Some(OVERLOADED));
             }
         }
     }
@@ -372,7 +375,7 @@ impl DutyScheduler {
             let begin: Vec<_> = at_once.iter().map(ScheduledDuty::id).collect();
             let waits = committee_duty.as_ref().map(|duty| (duty.id(), duty.rank));
             let duties: Vec<_> = at_once.into_iter().chain(committee_duty).collect();
-            let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.duties()).cloned().collect();
+            let entries: Vec<_> = duties.iter().flat_map(ScheduledDuty::owed).cloned().collect();
             if duties.is_empty() {
                 continue;
             }
@@ -401,7 +404,7 @@ impl DutyScheduler {
     /// Waits for our peers' clocks to reach `slot`, if our clock is ahead of theirs. Peers drop messages that
     /// arrive before their slot, and we do not resend a slot's first messages.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        let delay = self.context.guards.clock_state().send_delay_ms();
+        let delay = self.context.monitors.clock_state().send_delay_ms();
         self.context.clock.sleep_until_slot_offset(slot, delay).await;
     }
 
@@ -432,7 +435,7 @@ impl DutyScheduler {
                 .iter()
                 .any(|duty| matches!(duty.role, BeaconRole::Attester | BeaconRole::SyncCommittee))
             {
-                self.context.guards.quorums.record_duty(committee, slot);
+                self.context.monitors.quorums.record_duty(committee, slot);
             }
         }
     }
@@ -625,18 +628,28 @@ impl DutyScheduler {
         snapshot: &SlotSnapshot,
         watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
-        let known = PlanInputs {
+        self.plan_with_watermarks(snapshot, watermarks, |inputs| {
+            self.context.ledger.record_skipped_duties(slot, plan::skipped_duties(inputs, slot));
+            plan::plan_slot(inputs, slot)
+        })
+    }
+
+    /// Calls `plan` with the inputs for duties that depend on slashing protection.
+    fn plan_with_watermarks<T>(
+        &self,
+        snapshot: &SlotSnapshot,
+        watermarks: &ShareWatermarks,
+        plan: impl FnOnce(&PlanInputs<'_>) -> T,
+    ) -> T {
+        plan(&PlanInputs {
             may_attest: &|share, epoch| watermarks.may_attest(share, epoch),
             may_propose: &|share, slot| watermarks.block_watermark(share) < slot,
             ..self.plan_inputs(snapshot)
-        };
-        self.context.ledger.record_skipped_duties(slot, plan::skipped_duties(&known, slot));
-        plan::plan_slot(&known, slot)
+        })
     }
 
     /// Returns the inputs for planning duties that are not slashable. The slashing protection callbacks
-    /// `may_attest` and `may_propose` always return `false` here. To plan attestations or blocks, the caller
-    /// must replace them with real checks.
+    /// `may_attest` and `may_propose` always return `false` here.
     fn plan_inputs<'a>(&'a self, SlotSnapshot { directory, statuses }: &'a SlotSnapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {

@@ -62,9 +62,6 @@ use crate::storage::firsts::FirstValidators;
 use crate::storage::origin::{self, Milestone, Origin};
 use crate::storage::reading::Reading;
 
-/// A committee has signed its first attestation within so many epochs of a registration.
-const NEWS_EPOCHS: u64 = 3;
-
 pub(crate) use change_over::{Difference, ResyncedState};
 pub(crate) use from_checkpoint::Confirmed;
 pub(crate) use range::{EventAt, EventBlock, KeeperError, Range, Report};
@@ -106,8 +103,6 @@ pub(crate) struct Keeper {
     rows_digest: Option<RowsDigest>,
     /// Whether this is the initial sync, in which owners' requests are outdated.
     first_reading: bool,
-    /// When the database was opened, in Unix seconds.
-    opened_at: u64,
     /// All blocks up to the cursor are verified by headers.
     proven: bool,
     /// Our operator was removed once.
@@ -153,7 +148,6 @@ impl Keeper {
             rows_digest: None,
             verdicts: Arc::default(),
             first_reading: db::load_first_reading(&db)?,
-            opened_at: common::time::unix_seconds(),
             proven: db::load_proven(&db)?,
             was_removed: binding::was_removed(&db)?,
             skipped_own_registration: binding::skipped_own_registration(&db)?,
@@ -182,7 +176,7 @@ impl Keeper {
         binding::check_history(&self.db, self.setup.armer.history_version())?;
         let open = |place: &SharePlace| {
             let secret = self.open_share(place).ok_or(RegistryError::OperatorKey)?;
-            Ok(ShareToArm { place: *place, secret, since: None, committee_begins: false })
+            Ok(ShareToArm { place: *place, secret, since: None })
         };
         let shares = ours.iter().map(open).collect::<Result<Vec<_>, RegistryError>>()?;
         self.shares.resume(shares).map_err(RegistryError::Arm)
@@ -354,9 +348,6 @@ impl Keeper {
                 self.notice_replaced(&done.changes, block, work);
                 self.notice_recipient(event, work);
                 work.record_changes(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
-                if self.is_news(block) {
-                    work.begun.extend(work::activated_validators(&done.changes));
-                }
                 work.notice_removal(&done.changes, &self.setup.own_text);
                 done.changes.iter().for_each(|change| self.state.apply_change(change));
                 work.changes.extend(done.changes);
@@ -419,12 +410,6 @@ impl Keeper {
     /// Whether a block's requests are outdated: during the initial sync, or if the block has no timestamp.
     const fn is_past(&self, block: &EventBlock) -> bool {
         self.first_reading || block.timestamp == 0
-    }
-
-    /// Whether the committees of a block's registrations may not have signed yet. In the initial sync, which
-    /// can take hours, that holds for those whose wait was not over when the node started.
-    fn is_news(&self, block: &EventBlock) -> bool {
-        !self.first_reading || block.timestamp.saturating_add(self.seconds_of(NEWS_EPOCHS)) > self.opened_at
     }
 
     /// The fee recipient change for our validators in an event, unless outdated.

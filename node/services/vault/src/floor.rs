@@ -113,8 +113,8 @@ impl WatermarkFloor {
     /// execution block that assigned it to us.
     #[must_use]
     pub fn placeholder(network: &NetworkRules, since: Option<Epoch>) -> Self {
-        let (target, slot) =
-            since.map(Epoch::next).map(|waits| (waits, network.last_slot(waits))).unwrap_or_default();
+        let target = since.map_or(Epoch(0), Epoch::next);
+        let slot = since.map_or(Slot(0), |_| network.last_slot(target));
         Self { source: Epoch(0), target, slot, certainty: FloorStatus::OpenTime }
     }
 
@@ -165,11 +165,12 @@ mod tests {
     use types::{Epoch, NetworkRules, PublicKeyBytes, Slot};
 
     use super::{FloorStatus, WatermarkFloor, Watermarks};
-    use crate::rules::{check_attestation, is_slashable_pair};
+    use crate::rules::{VoteEpochs, check_attestation, is_slashable_pair};
 
     /// The watermarks that apply to a share: the stored part of the floor, and the part in memory.
     fn in_force(floor: WatermarkFloor) -> Watermarks {
-        let (open, share) = (crate::open_floors::TemporaryMinWatermarks::default(), PublicKeyBytes([1; 48]));
+        let open = crate::open_floors::OpenFloors::default();
+        let share = PublicKeyBytes([1; 48]);
         if floor.certainty != FloorStatus::Known {
             open.insert_or_raise(share, floor);
         }
@@ -203,7 +204,13 @@ mod tests {
                 for later in
                     votes().filter(|vote| check_attestation(&watermarks, vote.0, vote.1, false).is_ok())
                 {
-                    assert!(!is_slashable_pair(earlier, later), "{earlier:?} {later:?} at {epoch}");
+                    assert!(
+                        !is_slashable_pair(
+                            VoteEpochs::new(earlier.0, earlier.1),
+                            VoteEpochs::new(later.0, later.1)
+                        ),
+                        "{earlier:?} {later:?} at {epoch}"
+                    );
                     compared += 1;
                 }
             }
@@ -231,7 +238,8 @@ mod tests {
     #[test]
     fn the_slots_of_two_committees_do_not_overlap() {
         let network = network();
-        let (moved_in, length) = (Epoch(10), network.slots_per_epoch());
+        let moved_in = Epoch(10);
+        let length = network.slots_per_epoch();
         for moved_at in (0..length).map(|slot| network.first_slot(moved_in).get() + slot) {
             let last_of_old = Slot(moved_at + length - 1);
             // The new operators apply the block at once, or much later.
@@ -261,7 +269,8 @@ mod tests {
     fn no_attestations_of_two_committees_are_slashable() {
         const EPOCHS: usize = 7;
         let network = network();
-        let (mut compared, mut waited_for) = (0, 0);
+        let mut compared = 0;
+        let mut waited_for = 0;
         for justified in courses(EPOCHS) {
             let in_epoch = |epoch: Epoch| justified[usize::try_from(epoch.get()).unwrap()];
             for (moved, armed) in (0..4).flat_map(|moved| (moved..4).map(move |armed| (moved, armed))) {
@@ -284,7 +293,13 @@ mod tests {
                         .collect();
                     for old in old {
                         for new in &new {
-                            assert!(!is_slashable_pair(old, *new), "{old:?} {new:?} {justified:?}");
+                            assert!(
+                                !is_slashable_pair(
+                                    VoteEpochs::new(old.0, old.1),
+                                    VoteEpochs::new(new.0, new.1)
+                                ),
+                                "{old:?} {new:?} {justified:?}"
+                            );
                             compared += 1;
                         }
                         waited_for += usize::from(known.is_some_and(|known| old.0 > known));

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::{Mutex, MutexGuard};
-use types::{Epoch, PublicKeyBytes, Slot};
+use types::{Epoch, PublicKeyBytes};
 
 use crate::error::{Result, SignRefusal};
 use crate::floor::{FloorStatus, WatermarkFloor};
@@ -19,9 +19,9 @@ use crate::vault::Vault;
 /// node knows the current slot and the justified epoch, and can store final ones. Entries are added and
 /// raised only inside database transactions, so they cannot race with changes to the stored watermarks.
 #[derive(Default)]
-pub(crate) struct TemporaryMinWatermarks(Mutex<BTreeMap<PublicKeyBytes, WatermarkFloor>>);
+pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, WatermarkFloor>>);
 
-impl TemporaryMinWatermarks {
+impl OpenFloors {
     /// Returns a key share's temporary minimum watermarks, or `None` if it is not waiting for final ones.
     pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<WatermarkFloor> {
         self.lock().get(share).copied()
@@ -102,7 +102,7 @@ impl Vault {
     /// Computes and stores the final minimum watermarks of key shares that were loaded before the current
     /// slot or the justified epoch was known.
     ///
-    /// `present` is the current epoch, and the slot up to which no block may be signed. `justified` is the
+    /// `present` is the floor of this moment, of which the target and the slot count. `justified` is the
     /// justified epoch of a synced beacon node. If an argument is `None`, the shares that need it keep
     /// waiting. A share does not need `justified` if its stored source watermark is already at or above the
     /// temporary minimum, because the justified epoch could only lower that minimum.
@@ -111,7 +111,7 @@ impl Vault {
     /// The database failed. The floors stay incomplete then.
     pub fn finalize_watermark_floors(
         &self,
-        present: Option<(Epoch, Slot)>,
+        present: Option<WatermarkFloor>,
         justified: Option<Epoch>,
     ) -> Result<()> {
         let floors = &self.keys.floors;
@@ -122,20 +122,13 @@ impl Vault {
         let settled = SlashingDbTxn::transact(&self.history, |tables| {
             let mut settled = Vec::new();
             for share in &shares {
-                let (Some(open), Some(row)) = (floors.get(share), tables.watermarks(share)?) else {
-                    continue;
-                };
-                let mut floor = match (open.certainty, present) {
-                    (FloorStatus::OpenTime, None) => continue,
-                    (FloorStatus::OpenTime, Some((epoch, slot))) => WatermarkFloor::at_current_slot(
-                        epoch.max(open.target),
-                        slot.max(open.slot),
-                        justified,
-                    ),
-                    (FloorStatus::OpenSource | FloorStatus::Known, _) => {
-                        WatermarkFloor::at_current_slot(open.target, open.slot, justified)
-                    }
-                };
+                let Some(open) = floors.get(share) else { continue };
+                let Some(row) = tables.watermarks(share)? else { continue };
+                let lowest = if open.certainty == FloorStatus::OpenTime { present } else { Some(open) };
+                let Some(lowest) = lowest else { continue };
+                let target = lowest.target.max(open.target);
+                let slot = lowest.slot.max(open.slot);
+                let mut floor = WatermarkFloor::at_current_slot(target, slot, justified);
                 if row.watermarks.source >= floor.source {
                     floor.certainty = FloorStatus::Known;
                 }
@@ -151,14 +144,13 @@ impl Vault {
         // that the transaction has committed, and the raised watermarks are on disk.
         let mut all = floors.lock();
         for (share, open, floor) in settled {
-            match (all.get(&share) == Some(&open), floor.certainty) {
-                (false, _) => {}
-                (true, FloorStatus::Known) => {
-                    all.remove(&share);
-                }
-                (true, FloorStatus::OpenSource | FloorStatus::OpenTime) => {
-                    all.insert(share, floor);
-                }
+            if all.get(&share) != Some(&open) {
+                continue;
+            }
+            if floor.certainty == FloorStatus::Known {
+                all.remove(&share);
+            } else {
+                all.insert(share, floor);
             }
         }
         Ok(())

@@ -1,9 +1,9 @@
 //! Which validators are watched for a second signer. The operator decides when such a validator signs; the
 //! vault remembers the watch, so that no restart, restore or standby takeover ends it.
 //!
-//! A watch opens when a validator is registered or reactivated, and with a [pause](crate::brake) after its
-//! owner's slashing. It closes once the validator's own committee has signed for it after that wait. The
-//! epochs of a row only rise, so copies merge by taking the later of each.
+//! A watch opens when a share gets a watermark floor, and with a [pause](crate::brake) after its owner's
+//! slashing. It is closed if the validator's own committee was heard to sign after that wait. The epochs of a
+//! row only rise, so copies merge by taking the later of each.
 //!
 //! **Bound**: one row for each validator that this operator has had, as for the watermarks.
 
@@ -23,6 +23,10 @@ use crate::vault::Vault;
 const PREFIX: &[u8] = b"watch/";
 /// What stands for that prefix in the database of a standby group.
 pub(crate) const SHARED: u8 = b'w';
+/// A committee that keeps signing is stored again after so many epochs. A checkpoint or a registry that is
+/// read anew dates a registration too late, and would otherwise leave a standby machine's watch open for
+/// good.
+const HEARD_EPOCHS: u64 = 16;
 
 /// What the database knows of a validator's watch. Epoch 0 stands for "never".
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +34,7 @@ pub(crate) struct WatchRow {
     validator: PublicKeyBytes,
     /// The first epoch after the wait of its last registration or reactivation.
     from: Epoch,
-    /// The epoch in which its committee's signature last closed a watch.
+    /// An epoch in which its committee was heard to sign.
     closed: Epoch,
     /// The last epoch in which it was seen live while watched.
     live: Epoch,
@@ -124,6 +128,15 @@ impl Vault {
         let pauses = self.brakes.of_owner(owner);
         let from = pauses.iter().filter_map(|pause| pause.until).fold(row.from, Epoch::max);
         (row.closed < from).then_some(from)
+    }
+
+    /// Returns `true` if it is worth storing that the validator's committee signed in `quorum`: that closes
+    /// its watch, or none is open and no recent epoch is stored. Does no I/O.
+    #[must_use]
+    pub fn is_quorum_news(&self, validator: &PublicKeyBytes, owner: Address, quorum: Epoch) -> bool {
+        let closed = self.watches.lock().get(validator).map_or(Epoch(0), |row| row.closed);
+        let due = if closed == Epoch(0) { Epoch(1) } else { closed.saturating_add(HEARD_EPOCHS) };
+        quorum >= self.watched_from(validator, owner).unwrap_or(due)
     }
 
     /// Opens a watch on each validator, which may sign from the given epoch at the earliest. Every machine of

@@ -104,8 +104,6 @@ async function runInEthDocker(net, archive) {
     await waitFor("healthy container", isHealthy, { deadlineMillis: 40 * net.slotMillis, everyMillis: 1_000 });
     const user = await run("stat", "--format=%u", path.join(volume, "history.redb"));
     report.check("it turns healthy as user 12000, without a configuration file", !wasHealthy && user === "12000", `its database belongs to ${user}`);
-    // With a new database it holds the validators that were just assigned, until it has heard their committee sign.
-    await net.reachEndOf(net.epoch + 1);
     await claimAtWork(net, "it attests");
   } finally {
     // The change of user undoes --kill-child, so the node would outlive the network.

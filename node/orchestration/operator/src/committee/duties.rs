@@ -2,6 +2,7 @@
 
 pub(crate) mod advance;
 pub(crate) mod deadlines;
+pub(crate) mod followed;
 pub(crate) mod lifecycle;
 pub(crate) mod outcomes;
 pub(crate) mod precedence;

@@ -22,19 +22,19 @@ impl Overview {
     /// Returns the slot of the last committee health check, and its results.
     #[must_use]
     pub fn committee_health(&self) -> (Slot, Arc<Committees>) {
-        self.guards.committees.latest_health()
+        self.monitors.committees.latest_health()
     }
 
     /// Sets the committees that the node's administrator has acknowledged as not working, so that their
     /// failures raise no alert. Takes effect in the next slot.
     pub fn set_muted_committees(&self, committees: Arc<BTreeSet<CommitteeId>>) {
-        self.guards.committees.set_muted_committees(committees);
+        self.monitors.committees.set_muted_committees(committees);
     }
 
     /// Records that this node has no peers, so that operators who fall silent now are not reported as
     /// offline. Call once per slot while it has none.
     pub fn record_no_peers(&self) {
-        self.guards.quorums.record_no_peers(&self.directory.load(), self.clock.slot());
+        self.monitors.quorums.record_no_peers(&self.directory.load(), self.clock.slot());
     }
 
     /// Records the subnets on which this node is probably cut off from gossip, so that the operators
@@ -46,7 +46,7 @@ impl Overview {
         let deaf = directory
             .own_committees()
             .filter(|committee| is_clock_out_of_sync || is_cut_off(SubnetId::of(fork, &committee.members)));
-        self.guards
+        self.monitors
             .quorums
             .record_gossip_outage(&deaf.map(|committee| committee.id).collect::<Vec<_>>(), now);
     }

@@ -74,7 +74,7 @@ impl Overview {
             active
         };
         let ranks = self.priority_table();
-        let mut due = drop_low_priority_committees(self.guards.quorums.expected_message_slots(now), |c| {
+        let mut due = drop_low_priority_committees(self.monitors.quorums.expected_message_slots(now), |c| {
             ranks.committee_priority(c)
         });
         // No messages are expected from a committee that the node's administrator has acknowledged as not
@@ -86,7 +86,7 @@ impl Overview {
 
     /// Returns `true` if our clock is so wrong that timely messages fail validation.
     pub(super) fn is_clock_out_of_sync(&self, directory: &RegistrySnapshot, now: Slot) -> bool {
-        let offset = self.guards.clock_state().ahead_millis.unwrap_or(0).unsigned_abs();
+        let offset = self.monitors.clock_state().ahead_millis.unwrap_or(0).unsigned_abs();
         offset > whole_millis(self.clock.times().deafening_clock_offset())
             || self.peer_slot_if_ahead(directory, now).is_some()
     }

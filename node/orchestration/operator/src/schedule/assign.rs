@@ -4,8 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    Domains, DutySpec, PreviousDuty, ProposalForm, RunnerSetup, Signable, SpecAggregatorSelector,
-    ValueCheckContext,
+    DutySpec, PreviousDuty, ProposalForm, RunnerSetup, SpecAggregatorSelector, ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnlyRunner};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommitteeSetup, CommonSetup, Refusal, Runner};
@@ -13,8 +12,8 @@ use qbft::RoundRobin;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::rules::ChainRules;
 use types::{
-    Address, AggregatorCommitteeDuty, BeaconDomainType, BeaconFork, BeaconRole, CommitteeDuty, Epoch,
-    PublicKeyBytes, RunnerRole, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
+    Address, AggregatorCommitteeDuty, BeaconDomainType, BeaconRole, CommitteeDuty, PublicKeyBytes,
+    RunnerRole, Signable, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
 use crate::committee::duties::deadlines;
@@ -92,6 +91,9 @@ impl RunnerFactory<'_> {
         for (duty, exit) in plan.exits.iter().cloned() {
             self.add_runner(plan, DutySpec::Exit(duty, exit), &mut assigned);
         }
+        for duty in assigned.at_once.iter_mut().chain(&mut assigned.committee_duty) {
+            duty.followed.clone_from(&plan.followed);
+        }
         for duty in &mut assigned.at_once {
             if duty.signers.keys().any(|index| plan.follows_gas_limit.contains(index)) {
                 duty.gas_limit_votes = self.gas_limit_votes(&duty.runner).map(Box::new);
@@ -123,7 +125,10 @@ impl RunnerFactory<'_> {
     fn add_runner(&self, plan: &DutyPlan, runner_plan: DutySpec, assigned: &mut SlotRunners) {
         let entries = runner_plan.validator_duties().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
-        let highest_block = plan.proposer_of(&runner_plan).map(|own| (self.highest_block)(own.share));
+        // The watermark of a share that only follows would refuse every block in consensus.
+        let proposer =
+            plan.proposer_of(&runner_plan).filter(|_| plan.followed.owed(&entries).next().is_some());
+        let highest_block = proposer.map(|own| (self.highest_block)(own.share));
         let setup = self.runner_setup(plan, &runner_plan, Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, PreviousDuty::default()) {
             Ok(runner) => {
@@ -149,7 +154,7 @@ impl RunnerFactory<'_> {
             domain: network.domain_at(duty.slot),
             committee: self.qbft_committee(),
             keys: Arc::clone(&keys),
-            domains: domains_for(self.rules, network.epoch_of(duty.slot)),
+            domains: self.rules.beacon.domains(network.epoch_of(duty.slot)),
         };
         let auth = |data| Signable::RequestAuth(BuilderRequestAuth { data, slot: duty.slot });
         let auth_data = plan.auth_data.get(&duty.validator_index).filter(|_| preferences.is_some());
@@ -204,8 +209,7 @@ impl RunnerFactory<'_> {
         };
         CommitteeSetup {
             common: self.common_setup(RunnerRole::Committee, self.slot, keys),
-            attester_domain: self.rules.beacon.domain(BeaconDomainType::Attester, epoch),
-            sync_domain: self.rules.beacon.domain(BeaconDomainType::SyncCommittee, epoch),
+            domains: self.rules.beacon.domains(epoch),
             attestation_index,
         }
     }
@@ -224,7 +228,7 @@ impl RunnerFactory<'_> {
         let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(slot));
         RunnerSetup {
             common: self.common_setup(duty.role(), slot, keys),
-            domains: domains_for(self.rules, epoch),
+            domains: self.rules.beacon.domains(epoch),
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
@@ -242,19 +246,6 @@ impl SlotRunners {
     /// Records that no runner could be built for `duties`, for the reason `refusal`.
     fn record_refusal(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
         self.refused.extend(duties.iter().map(|duty| (duty.clone(), refusal.clone())));
-    }
-}
-
-/// Returns the fork versions and the genesis validators root from which signing domains in `epoch` are
-/// computed.
-fn domains_for(rules: &ChainRules, epoch: Epoch) -> Domains {
-    let beacon = &rules.beacon;
-    let current = beacon.version_at(epoch);
-    Domains {
-        current,
-        capella: beacon.version_of(BeaconFork::Capella).unwrap_or(current),
-        genesis: beacon.genesis.genesis_fork_version,
-        genesis_validators_root: beacon.genesis.genesis_validators_root,
     }
 }
 

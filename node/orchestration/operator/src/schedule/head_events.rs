@@ -19,7 +19,7 @@ pub(crate) struct HeadListener {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
     pub wake_fetcher: Arc<Notify>,
-    pub guards: Arc<MonitorState>,
+    pub monitors: Arc<MonitorState>,
     pub heads: watch::Sender<Option<SeenHead>>,
 }
 
@@ -45,7 +45,7 @@ impl HeadListener {
                         head_source: Some(event.node),
                     };
                     let is_timely = self.is_timely(&seen);
-                    self.guards.heads.insert(RecentHead { slot: seen.slot, root: seen.block, is_timely });
+                    self.monitors.heads.insert(RecentHead { slot: seen.slot, root: seen.block, is_timely });
                     // Only the first head event of a slot starts its duties.
                     self.heads.send_if_modified(|newest| {
                         let news = is_newer_head(newest.map(|head| head.slot), seen.slot, now);
@@ -62,7 +62,7 @@ impl HeadListener {
                 }
                 EventKind::Reorg(reorg) => {
                     tracing::info!(slot = %reorg.slot, depth = reorg.depth, "chain reorg");
-                    self.guards.heads.rewind_to(reorg.new_head_block);
+                    self.monitors.heads.rewind_to(reorg.new_head_block);
                 }
                 EventKind::Finalized(finalized) => tracing::info!(epoch = %finalized.epoch, "finalized"),
             }

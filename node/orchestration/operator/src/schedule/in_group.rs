@@ -43,7 +43,7 @@ impl DutyScheduler {
             }
             let recent = last_claim.filter(|claim| is_claim_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
-                self.context.guards.watch.lock().inherit_start_check(digest);
+                self.context.doppelganger.lock().inherit_start_check(digest);
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
@@ -58,7 +58,7 @@ impl DutyScheduler {
                 risk = DuplicateSearchTrigger::default();
                 continue;
             }
-            let cleared = self.context.guards.watch.lock().passed_start_check();
+            let cleared = self.context.doppelganger.lock().passed_start_check();
             if is_held && own.try_claim_slot(SlotClaim { slot, is_alone, cleared }).await {
                 self.run_slot(slot).await;
             } else {
@@ -131,7 +131,7 @@ impl DutyScheduler {
     /// the slot's validator registrations and proposer preferences. We record them as started, so that we do
     /// not send them a second time if we take over.
     async fn run_standby_slot(&mut self, slot: Slot, recent: Option<SlotClaim>) {
-        self.context.guards.results.prune_while_standby(slot);
+        self.context.monitors.results.prune_while_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {
             let snapshot = self.snapshot();
             self.plan_recipient_changes(slot, &snapshot);

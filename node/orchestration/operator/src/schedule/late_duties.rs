@@ -16,7 +16,7 @@ use types::rules::whole_millis;
 use types::{CommitteeId, Slot};
 
 use super::plan::{self, DutyPlan};
-use super::{DutyScheduler, SlotSnapshot};
+use super::{DutyScheduler, ShareWatermarks, SlotSnapshot};
 use crate::batching::retry::{Retry, time_until};
 
 impl DutyScheduler {
@@ -68,11 +68,11 @@ impl DutyScheduler {
     pub(crate) async fn start_late_duties(&mut self, slot: Slot) {
         let snapshot = self.snapshot();
         let mut plans = self.plan_preferences(slot, &snapshot);
-        for (committee, plan) in self.plan_late_payload_attestations(slot, &snapshot) {
+        let watermarks = self.share_watermarks(slot, &snapshot).await;
+        for (committee, plan) in self.plan_late_payload_attestations(slot, &snapshot, &watermarks) {
             plans.entry(committee).or_default().merge(plan);
         }
         if !plans.is_empty() {
-            let watermarks = self.share_watermarks(slot, &snapshot).await;
             self.dispatch_duties(slot, plans, (&snapshot, &watermarks)).await;
         }
     }
@@ -82,8 +82,11 @@ impl DutyScheduler {
         &self,
         slot: Slot,
         snapshot: &SlotSnapshot,
+        watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, DutyPlan> {
-        let mut plans = plan::plan_payload_attestations(&self.plan_inputs(snapshot), slot);
+        let mut plans = self.plan_with_watermarks(snapshot, watermarks, |inputs| {
+            plan::plan_payload_attestations(inputs, slot)
+        });
         let forks = self.context.beacon.fork_notices();
         if plans.is_empty() || forks.iter().any(|fork| fork.forbids(self.epoch_of(slot))) {
             return BTreeMap::new();

@@ -1,13 +1,11 @@
 //! Plans the duties of a slot by committee, as a pure function of cached data: no clock and no requests.
 //!
-//! The plan omits:
+//! The plan omits validators whose cluster is liquidated or that are not active on the beacon chain
+//! (`protocol/v2/types/ssvshare.go` of the Go node).
 //!
-//! * validators whose cluster is liquidated or that are not active on the beacon chain
-//!   (`protocol/v2/types/ssvshare.go` of the Go node);
-//! * attestations of a key share that slashing protection does not yet allow to sign, as after a
-//!   registration, restore or takeover (the node would otherwise refuse the whole committee's beacon vote);
-//! * aggregates of a newly registered validator, for which none of the operators attests yet;
-//! * blocks of a key share that slashing protection does not yet allow to sign.
+//! After a registration, restore or takeover, slashing protection does not yet let a key share sign. Its
+//! attestations and blocks are then [followed](crate::committee::duties::followed), since the other operators
+//! may make them: the Go node 2.5 begins an epoch before us.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -25,6 +23,7 @@ use types::{
 use vault::PendingExit;
 
 use crate::committee::blocks::settings::{AuthData, ProposalConfig, REGISTRATION_EPOCHS};
+use crate::committee::duties::followed::FollowedDuties;
 use crate::schedule::fee_recipient_changes::ClusterChange;
 use crate::schedule::repeated_registrations::RegistrationBatch;
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
@@ -68,6 +67,8 @@ pub(crate) struct DutyPlan {
     /// The validators for which no gas limit is configured. Their registrations adopt the one that the other
     /// operators sign.
     pub follows_gas_limit: HashSet<ValidatorIndex>,
+    /// Those of the duties above that this node only follows.
+    pub followed: FollowedDuties,
     /// The validators of all duties in this plan.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
 }
@@ -84,7 +85,15 @@ impl DutyPlan {
         self.preferences.extend(other.preferences);
         self.auth_data.extend(other.auth_data);
         self.follows_gas_limit.extend(other.follows_gas_limit);
+        self.followed.merge(other.followed);
         self.own.extend(other.own);
+    }
+
+    /// Leaves only the duties that are owed.
+    pub(crate) fn remove_followed(&mut self) {
+        for duties in [&mut self.committee_duties, &mut self.candidates, &mut self.proposals] {
+            duties.retain(|duty| !self.followed.contains(duty.validator_index, duty.role));
+        }
     }
 
     /// Returns the validator of `duty`, if that is a block proposal.
@@ -182,8 +191,8 @@ pub(crate) fn plan_payload_attestations(
     plans.0
 }
 
-/// Returns the key shares that attest or propose in `slot`. Planning needs their slashing protection
-/// watermarks.
+/// Returns the key shares that attest, to a head or a payload, or propose in `slot`. Planning needs their
+/// slashing protection watermarks.
 pub(crate) fn signing_shares(
     directory: &RegistrySnapshot,
     duty_cache: &DutyCache,
@@ -192,7 +201,9 @@ pub(crate) fn signing_shares(
 ) -> Vec<PublicKeyBytes> {
     let attesters = duty_cache.attester_duties(epoch, slot).into_iter().map(|duty| duty.public_key);
     let proposers = duty_cache.proposer_duties(epoch, slot).into_iter().map(|duty| duty.public_key);
-    attesters.chain(proposers).filter_map(|key| Some(directory.own_validator(&key)?.share)).collect()
+    let payload_attesters = duty_cache.ptc_duties(epoch, slot).into_iter().map(|duty| duty.public_key);
+    let validators = attesters.chain(proposers).chain(payload_attesters);
+    validators.filter_map(|key| Some(directory.own_validator(&key)?.share)).collect()
 }
 
 /// Returns the attestations and proposals of `slot` that are skipped because slashing protection does not let
@@ -281,33 +292,37 @@ impl PlanInputs<'_> {
 
     /// Plans the slot's attestations, and an aggregation duty for every attester in case it is selected.
     ///
-    /// The aggregation is planned even if slashing protection stops only our key share from attesting, since
-    /// aggregates are not slashable. The other operators still attest for that validator. If we were the QBFT
-    /// leader and had not planned its aggregation, our proposal would omit its aggregate.
+    /// Aggregates are not slashable, so they are owed even if slashing protection stops only our key share
+    /// from attesting. Nothing is planned in epoch 0, where a source cannot be before the target.
     fn add_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
+        if epoch == Epoch(0) {
+            return;
+        }
         for duty in self.duty_cache.attester_duties(epoch, slot) {
             let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) else {
                 continue;
             };
-            let may_attest = (self.may_attest)(own.share, epoch);
-            if may_attest || !self.committee_skips_attestation(own, slot) {
-                let plan = plans.committee_plan_mut(own, duty.validator_index);
-                let attestation = ValidatorDuty::from(&duty);
-                plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
-                plan.committee_duties.extend(may_attest.then_some(attestation));
+            let plan = plans.committee_plan_mut(own, duty.validator_index);
+            let attestation = ValidatorDuty::from(&duty);
+            let aggregation = ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() };
+            if !(self.may_attest)(own.share, epoch) {
+                plan.followed.insert(&attestation);
             }
+            if self.is_new(own, epoch) {
+                plan.followed.insert(&aggregation);
+            }
+            plan.committee_duties.push(attestation);
+            plan.candidates.push(aggregation);
         }
     }
 
-    /// Returns `true` if no operator of the committee attests for the validator: in epoch 0, or in the
-    /// waiting period after the validator's registration on the SSV contract.
-    ///
-    /// We detect that period by the share's block watermark, which is then also in the future
-    /// ([`vault::WatermarkFloor::for_new_share`]). In contrast, a database restore or a standby takeover,
-    /// which stops only this node from attesting, forbids blocks for just one slot.
-    fn committee_skips_attestation(&self, own: &OwnValidator, slot: Slot) -> bool {
-        self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
+    /// Returns `true` in the wait after the validator's registration or reactivation, which forbids blocks
+    /// for all of `epoch` ([`vault::WatermarkFloor::for_new_share`]). A restore or a standby takeover forbids
+    /// them for just one slot.
+    fn is_new(&self, own: &OwnValidator, epoch: Epoch) -> bool {
+        !(self.may_attest)(own.share, epoch)
+            && !(self.may_propose)(own.share, self.rules.network.last_slot(epoch))
     }
 
     /// Plans the slot's sync committee messages, and a contribution duty for every member in case it is
@@ -341,34 +356,36 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Plans the payload attestations (PTC duties) of our validators in `slot`.
+    /// Plans the payload attestations (PTC duties) of our validators in `slot`. Those of a new share are left
+    /// out: they have no consensus to follow.
     fn add_payload_attestations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
-            if let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) {
+            if let Some(own) = self.own_attesting_validator(&duty.public_key, epoch)
+                && !self.is_new(own, epoch)
+            {
                 plans.committee_plan_mut(own, duty.validator_index).payload_attestations.push((&duty).into());
             }
         }
     }
 
-    /// Plans the block proposals of our validators in `slot`. Skips a validator if slashing protection does
-    /// not let its key share sign blocks yet, because the share was just registered or restored from a
-    /// backup.
+    /// Plans the block proposals of our validators in `slot`. Slot 0 has none.
     fn add_proposals(&self, slot: Slot, plans: &mut PlansByCommittee) {
         let epoch = self.epoch_of(slot);
-        for duty in self.duty_cache.proposer_duties(epoch, slot) {
+        for duty in self.duty_cache.proposer_duties(epoch, slot).into_iter().filter(|_| slot > Slot(0)) {
             let Some(own) = self.own_attesting_validator(&duty.public_key, epoch) else {
                 continue;
             };
-            // Slashing protection pauses a newly registered or restored key share for at most two epochs, and
-            // we skip its proposals in that time. A longer pause indicates a fault, so plan the proposal
-            // anyway: signing is then refused, and the duty is reported as failed.
+            let plan = plans.committee_plan_mut(own, duty.validator_index);
+            let proposal = ValidatorDuty::from(&duty);
+            // Slashing protection pauses a newly registered or restored key share for at most two epochs. A
+            // longer pause indicates a fault: signing is then refused, and the duty is reported as failed.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
-            if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
-                plans.committee_plan_mut(own, duty.validator_index).proposals.push((&duty).into());
-            } else if slot > Slot(0) {
-                tracing::warn!(name: common::NEVER_FOLDED, %slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
+            if !(self.may_propose)(own.share, slot) && (self.may_propose)(own.share, after_waiting) {
+                tracing::warn!(name: common::NEVER_FOLDED, %slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet, and leaves it to the other operators");
+                plan.followed.insert(&proposal);
             }
+            plan.proposals.push(proposal);
         }
     }
 

@@ -13,9 +13,9 @@ async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
     assert!(new.take_over(&server).await.unwrap() && new.vault.is_owner_paused(owner, types::Epoch(0)));
 
     assert!(
-        block_in_place(|| old.vault.release_pauses(owner)).is_err()
+        block_in_place(|| old.vault.release_pauses(owner, types::Epoch(0))).is_err()
             && old.vault.is_owner_paused(owner, types::Epoch(0))
     );
-    block_in_place(|| new.vault.release_pauses(owner)).unwrap();
+    block_in_place(|| new.vault.release_pauses(owner, types::Epoch(0))).unwrap();
     assert!(old.take_over(&server).await.unwrap() && !old.vault.is_owner_paused(owner, types::Epoch(0)));
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use operator::{Lease as _, SlotClaim};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use vault::rules::is_slashable_pair;
+use vault::rules::{VoteEpochs, is_slashable_pair};
 
 use super::*;
 
@@ -131,7 +131,11 @@ async fn no_order_of_takeovers_losses_and_crashes_grants_a_conflict() {
             let vote = ((Epoch(source), Epoch(at)), root);
             if has_voted && votes.insert(vote) {
                 assert!(
-                    !votes.iter().any(|other| *other != vote && is_slashable_pair(other.0, vote.0)),
+                    !votes.iter().any(|other| *other != vote
+                        && is_slashable_pair(
+                            VoteEpochs::new(other.0.0, other.0.1),
+                            VoteEpochs::new(vote.0.0, vote.0.1)
+                        )),
                     "{vote:?} at step {step}"
                 );
             }

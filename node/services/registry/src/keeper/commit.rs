@@ -128,8 +128,7 @@ impl Keeper {
             let secret = work.secrets.remove(place).or_else(|| self.open_share(place));
             let secret = secret.ok_or(RegistryError::OperatorKey)?;
             let since = work.returned.get(&place.validator).copied();
-            let committee_begins = work.begun.contains(&place.validator);
-            shares.push(ShareToArm { place: *place, secret, since, committee_begins });
+            shares.push(ShareToArm { place: *place, secret, since });
         }
         self.shares.arm(shares, Arming::Anew).map_err(KeeperError::Arm)
     }

@@ -29,8 +29,6 @@ pub(super) struct PendingCommit {
     pub given: Vec<SharePlace>,
     /// When validators were added or reactivated, in Unix seconds: the last time, if it was more than once.
     pub returned: BTreeMap<PublicKeyBytes, u64>,
-    /// Those of them whose committee begins to sign now.
-    pub begun: BTreeSet<PublicKeyBytes>,
     /// Validators whose shares are rearmed although no change assigns them to us.
     pub again: BTreeSet<PublicKeyBytes>,
     /// Whether our operator is now removed; `None` if that did not change.

@@ -81,9 +81,6 @@ pub struct ShareToArm {
     /// Unix time of the block that assigned us the share. `None` if no block did: it is armed after a
     /// restart, or because a reorg undid the block that took it away.
     pub since: Option<u64>,
-    /// Whether that block registered or reactivated the validator, so that its committee begins to sign.
-    /// `false` for what a checkpoint or the contract's past shows: that committee has long been signing.
-    pub committee_begins: bool,
 }
 
 /// Why shares are armed.

@@ -377,20 +377,3 @@ fn skipped_events_of_one_range_are_bounded_on_disk() {
     let kept = crate::storage::db::load_skipped(&store::RegistryDb::open(dir.path()).unwrap()).unwrap();
     assert_eq!((kept.len(), kept[0].index), (SKIPPED_KEPT, 3));
 }
-
-#[test]
-fn a_committee_begins_with_a_new_registration_and_not_with_the_past_or_a_reorg() {
-    let (_dir, spy, mut keeper) = one_validator();
-    let mut recent = events(3, vec![registration(owner(1), 1, &FOUR, 51)]);
-    recent.blocks[0].timestamp = common::time::unix_seconds();
-    keeper.apply(&recent).unwrap();
-    assert_eq!(std::mem::take(&mut *spy.begins.lock().unwrap()).last(), Some(&true));
-
-    let (_other, first_sync, _) = one_validator();
-    keeper.finish_sync().unwrap();
-    keeper.apply(&events(4, vec![registration(owner(1), 2, &FOUR, 52)])).unwrap();
-    keeper.apply(&events(5, vec![removal(owner(1), &FOUR, 50)])).unwrap();
-    keeper.roll_back(at(4)).unwrap();
-    assert_eq!(*first_sync.begins.lock().unwrap(), [false]);
-    assert_eq!(*spy.begins.lock().unwrap(), [true, false], "however late the block is read");
-}

@@ -131,7 +131,12 @@ fn a_share_that_waited_gets_the_floor_of_the_moment_when_the_wait_ends() {
             LoadReason::Anew,
         )
         .unwrap();
-    vault.finalize_watermark_floors(Some((Epoch(130), Slot(130 * 32))), None).unwrap();
+    vault
+        .finalize_watermark_floors(
+            Some(WatermarkFloor::at_current_slot(Epoch(130), Slot(130 * 32), None)),
+            None,
+        )
+        .unwrap();
     assert_eq!(vault.ready_share_count(), 1);
     assert!(!permits(&vault, 128, 131), "the source is still open");
     vault.finalize_watermark_floors(None, Some(Epoch(10))).unwrap();
@@ -211,7 +216,7 @@ fn a_restart_in_the_epoch_of_a_move_settles_on_the_floor_of_the_move() {
 
 #[test]
 fn an_earlier_floor_lowers_nothing_of_an_open_one() {
-    let floors = crate::open_floors::TemporaryMinWatermarks::default();
+    let floors = crate::open_floors::OpenFloors::default();
     floors.insert_or_raise(signer(1).share, unknown());
     floors
         .insert_or_raise(signer(1).share, WatermarkFloor::at_current_slot(Epoch(110), Slot(110 * 32), None));

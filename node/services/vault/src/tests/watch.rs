@@ -43,7 +43,7 @@ fn a_pause_ends_by_itself_and_leaves_a_watch_on_its_owner_alone() {
 
     let vault = open(folder.path());
     assert!(!vault.pause_owner(OWNER, SLASHED, Some(Epoch(30))), "the same slashing, heard again");
-    assert_eq!(vault.release_pauses(OWNER).unwrap(), []);
+    assert_eq!(vault.release_pauses(OWNER, Epoch(0)).unwrap(), []);
     assert_eq!([11, 12].map(|epoch| vault.is_owner_paused(OWNER, Epoch(epoch))), [true, false]);
     assert_eq!((watched_from(&vault), vault.watched_from(&WATCHED, Address::ZERO)), (Some(12), None));
     vault.close_watches(&[(WATCHED, Epoch(12))]).unwrap();
@@ -52,7 +52,7 @@ fn a_pause_ends_by_itself_and_leaves_a_watch_on_its_owner_alone() {
     let forged = PublicKeyBytes([10; 48]);
     vault.pause_owner(OWNER, forged, Some(Epoch(20)));
     assert_eq!(watched_from(&vault), Some(20));
-    vault.release_pauses_if(|pause| pause.validator == forged).unwrap();
+    vault.release_pauses_if(Epoch(0), |pause| pause.validator == forged).unwrap();
     assert_eq!(watched_from(&vault), None);
 }
 
@@ -104,4 +104,16 @@ fn the_last_sighting_outlasts_a_restart() {
     open(folder.path()).record_seen_live(&[(WATCHED, Epoch(14)), (WATCHED, Epoch(13))]).unwrap();
     let vault = open(folder.path());
     assert_eq!((vault.last_seen_live(&WATCHED), watched_from(&vault)), (Some(Epoch(14)), Some(12)));
+}
+
+#[test]
+fn a_quorum_is_stored_to_close_a_watch_and_otherwise_now_and_then() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    let first_news = || (0..100).find(|epoch| vault.is_quorum_news(&WATCHED, OWNER, Epoch(*epoch)));
+    assert_eq!(first_news(), Some(1));
+    vault.close_watches(&[(WATCHED, Epoch(10))]).unwrap();
+    assert_eq!(first_news(), Some(26));
+    vault.open_watches(&[(WATCHED, Epoch(12))]).unwrap();
+    assert_eq!(first_news(), Some(12));
 }

@@ -44,7 +44,7 @@ impl Context {
         if let DutyEnd::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
             && !self.attribute_failure(reason, slot, committee).is_own
         {
-            self.guards.quorums.record_no_decision(committee, slot);
+            self.monitors.quorums.record_no_decision(committee, slot);
         }
         let counts = || self.counts_as_node_failure(run.duty.rank, slot) && !run.may_be_partly_submitted();
         if end == DutyEnd::Submitted || counts() {
@@ -71,7 +71,8 @@ impl Context {
 
     /// Reports to the health checks how a committee duty ended, or why it is overdue.
     pub(crate) fn record_committee_duty_result(&self, slot: Slot, committee: CommitteeId, end: DutyEnd) {
-        if end != DutyEnd::Submitted && self.guards.committees.latest_health().1.explains_failures(committee)
+        if end != DutyEnd::Submitted
+            && self.monitors.committees.latest_health().1.explains_failures(committee)
         {
             return;
         }
@@ -101,7 +102,7 @@ impl Context {
             DutyEnd::Submitted => None,
             DutyEnd::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
         };
-        self.guards.results.record(slot, committee, failure);
+        self.monitors.results.record(slot, committee, failure);
     }
 
     /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
@@ -157,7 +158,7 @@ impl Context {
         record: Option<&DutyRecord>,
         lacks_quorum: bool,
     ) -> Option<SlowDependency> {
-        let (now, lag) = (self.micros_into_slot(slot), self.guards.cpu_lag());
+        let (now, lag) = (self.micros_into_slot(slot), self.monitors.cpu_lag());
         let mut waited = self.signer.times.max_latencies(Duration::from_micros(now), lag);
         // A beacon node that answered with an error is failing rather than slow.
         if let Some(record) =
@@ -182,6 +183,13 @@ impl EffectExecutor {
     /// first failure of a committee duty are also reported to the node's health checks.
     pub(crate) fn record_outcome(&mut self, run: &mut DutyRun, outcome: Outcome, data: DataArrival) {
         let Outcome { validator, role, mut end } = outcome;
+        if run.duty.followed.contains(validator, role) {
+            tracing::debug!(slot = %run.id.slot, %validator, ?role, ?end, "duty followed");
+            if run.id.role() == RunnerRole::Committee && run.duty.owed().next().is_none() {
+                self.context.precedence.mark_attesting_ended(run.id.slot, self.committee);
+            }
+            return;
+        }
         let (ledger, slot) = (&self.context.ledger, run.id.slot);
         let now = Some(self.context.micros_into_slot(slot));
         if let DutyEnd::Failed(reason) = &mut end {

@@ -49,7 +49,7 @@ impl Context {
         if scope.role != RunnerRole::ValidatorRegistration {
             self.record_recent_latencies(scope, Duration::from_micros(self.micros_into_slot(scope.slot)));
         }
-        if self.guards.clock_state().is_off {
+        if self.monitors.clock_state().is_off {
             self.record_warning(scope, Warning::ClockOff);
         }
     }
@@ -100,10 +100,10 @@ impl Context {
         tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
         let (directory, rules) = (self.directory.load(), self.clock.rules());
         if let Some(ours) = run.duty.runner.registration() {
-            self.guards.report_registration_mismatch(rules, &directory, slot, (operator, root), ours);
+            self.monitors.report_registration_mismatch(rules, &directory, slot, (operator, root), ours);
         } else if let Some(ours) = run.duty.runner.preferences() {
             let validator = run.id.message_id.validator_key();
-            self.guards.report_preferences_mismatch(rules, &directory, validator, (operator, root), ours);
+            self.monitors.report_preferences_mismatch(rules, &directory, validator, (operator, root), ours);
         }
     }
 
@@ -131,7 +131,7 @@ impl Context {
     /// is the longest wait during the last `within`. They are measured for the whole node, because one call
     /// often serves several duties.
     pub(crate) fn record_recent_latencies(&self, scope: DutyScope, within: Duration) {
-        let waited = self.signer.times.max_latencies(within, self.guards.cpu_lag());
+        let waited = self.signer.times.max_latencies(within, self.monitors.cpu_lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
     }
 }

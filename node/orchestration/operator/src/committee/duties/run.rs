@@ -5,12 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use duty::{CommitteeKeys, DutyEnd, FailureReason, Input, Stage, Step};
-use types::{BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorIndex};
+use types::{
+    BeaconRole, CommitteeId, MessageId, PublicKeyBytes, Round, RunnerRole, Slot, ValidatorDuty,
+    ValidatorIndex,
+};
 
 use crate::committee::attestations::batches::BatchReservations;
 use crate::committee::blocks::publish::PayloadSender;
 use crate::committee::blocks::watch::ProposalMonitor;
 use crate::committee::consensus::timers::Timer;
+use crate::committee::duties::followed::FollowedDuties;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::GasLimitVotes;
 use crate::committee::signing::signer::Shares;
@@ -41,6 +45,8 @@ pub(crate) struct ScheduledDuty {
     pub keys: Arc<CommitteeKeys>,
     /// This operator's key share for each validator of the duty.
     pub signers: Shares,
+    /// The validator duties that this node only follows.
+    pub followed: FollowedDuties,
     /// Whether the slashing protection database already records that this node joins the duty's QBFT
     /// instance. That record can be written in advance, when the duty is scheduled.
     pub is_start_recorded: bool,
@@ -56,8 +62,16 @@ pub(crate) struct ScheduledDuty {
 
 impl ScheduledDuty {
     pub(crate) fn new(runner: DutyRunner, keys: Arc<CommitteeKeys>, signers: Shares) -> Self {
-        let (rank, lower_ranked) = (PriorityTier::Established, BTreeSet::new());
-        Self { runner, keys, signers, is_start_recorded: false, gas_limit_votes: None, rank, lower_ranked }
+        Self {
+            runner,
+            keys,
+            signers,
+            followed: FollowedDuties::default(),
+            is_start_recorded: false,
+            gas_limit_votes: None,
+            rank: PriorityTier::Established,
+            lower_ranked: BTreeSet::new(),
+        }
     }
 
     /// Sets the duty's scheduling priority to the highest current priority of its validators. It stays fixed
@@ -77,9 +91,14 @@ impl ScheduledDuty {
         DutyId { slot: self.runner.slot(), message_id: self.runner.message_id() }
     }
 
-    /// Returns the public keys of this operator's shares of the duty's attesters.
+    /// Returns the validator duties that this node owes: all but those that it only follows.
+    pub(crate) fn owed(&self) -> impl Iterator<Item = &ValidatorDuty> {
+        self.followed.owed(self.runner.duties())
+    }
+
+    /// Returns the public keys of this operator's shares that are to attest.
     pub(crate) fn attesting_shares(&self) -> Vec<PublicKeyBytes> {
-        let attesters = self.runner.duties().iter().filter(|duty| duty.role == BeaconRole::Attester);
+        let attesters = self.owed().filter(|duty| duty.role == BeaconRole::Attester);
         attesters.filter_map(|duty| Some(self.signers.get(&duty.validator_index)?.share)).collect()
     }
 
@@ -226,6 +245,7 @@ impl DutyRun {
     /// local (such as our refusal to sign).
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
+        self.duty.owed().next()?;
         let obstacles = runner.pending_failures().filter(|reason| !reason.is_owners_doing());
         let data = self.data_arrival();
         let reason =

@@ -6,7 +6,7 @@ use duty::{RecombineResult, Stage, WithholdReason};
 use types::beacon::AttestationData;
 use types::{SignatureBytes, TreeHash, signing};
 
-use super::promise::run;
+use super::promise::{run, run_from};
 use super::*;
 use crate::safety::doppelganger::Candidate;
 
@@ -52,6 +52,12 @@ async fn the_quorum_of_its_committee_clears_it() {
     assert!(run(&mut world).await[0].signature.is_err());
     assert!(!watch.lock().may_sign(VALIDATOR, None, Epoch(1_000)));
 
+    recombine(&mut world).await;
+    assert!(watch.lock().may_sign(VALIDATOR, None, Epoch(1_000)));
+}
+
+/// The other operators' signatures make a whole one.
+async fn recombine(world: &mut World) {
     let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
     let rules = world.context.clock.rules();
     let domain = rules.beacon.domain(BeaconDomainType::Attester, rules.network.epoch_of(world.slot));
@@ -61,5 +67,42 @@ async fn the_quorum_of_its_committee_clears_it() {
     let input = Input::Recombined { stage: Stage::Post, results };
     let id = world.id();
     world.committee.open(CommitteeEvent::Answer { id, input }).await;
-    assert!(watch.lock().may_sign(VALIDATOR, None, Epoch(1_000)));
+}
+
+/// Runs the committee duty as a followed one, up to the decision.
+async fn follow(world: &mut World) {
+    let CommitteeEvent::Prepare { slot, mut duties } = world.assignment() else { panic!("no assignment") };
+    let attestation = duties[0].runner.duties()[0].clone();
+    duties[0].followed.insert(&attestation);
+    assert_eq!(duties[0].attesting_shares(), [], "its watermarks refuse no vote");
+    let signed = run_from(world, CommitteeEvent::Prepare { slot, duties }).await;
+    assert_eq!(
+        signed.iter().map(|one| one.signature).collect::<Vec<_>>(),
+        [Err(WithholdReason::Doppelganger)]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_share_in_its_wait_takes_part_in_consensus_signs_nothing_and_does_not_fail() {
+    let mut world = World::new().await;
+    let mut witness = Witness::of(&mut world).await;
+    follow(&mut world).await;
+    let sent = witness.before_sentinels(&world).await;
+    assert!(
+        !sent.is_empty() && sent.iter().all(|message| message.ssv_message.msg_type == MsgType::Consensus)
+    );
+
+    let slot = world.slot;
+    world.give_up().await;
+    assert_eq!(world.context.ledger.duty_counts().failed, 0);
+    assert_eq!(world.context.monitors.results.summarise(slot.next(), 32).failed_here, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_share_in_its_wait_hears_its_committee() {
+    let mut world = World::new().await;
+    follow(&mut world).await;
+    recombine(&mut world).await;
+    let heard = world.context.doppelganger.lock().last_quorum(VALIDATOR);
+    assert_eq!(heard, world.context.clock.epoch_of(world.slot));
 }

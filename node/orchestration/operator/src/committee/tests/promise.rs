@@ -9,7 +9,12 @@ use super::*;
 
 /// Runs the duty of a slot that the others decide, up to our partial signature or its refusal.
 pub(super) async fn run(world: &mut World) -> Vec<SigningResult> {
-    let (prepare, begin) = (world.assignment(), world.begin());
+    let prepare = world.assignment();
+    run_from(world, prepare).await
+}
+
+pub(super) async fn run_from(world: &mut World, prepare: CommitteeEvent) -> Vec<SigningResult> {
+    let begin = world.begin();
     world.committee.open(prepare).await;
     world.committee.open(begin).await;
     let permitted = answer_other_than_data(world).await;

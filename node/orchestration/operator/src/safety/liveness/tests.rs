@@ -3,7 +3,7 @@
 use test_support::beacon_chain::PATH_LIVENESS;
 use test_support::beacon_node::{Answer, FakeNode};
 use types::beacon::AttestationData;
-use types::{Address, Checkpoint, CommitteeIndex, Root};
+use types::{Address, Checkpoint, CommitteeIndex, PublicKeyBytes, Root};
 use vault::{AttestationRequest, LoadReason, SecretShare, WatermarkFloor};
 
 use super::*;
@@ -32,13 +32,12 @@ impl World {
             clock: monitors.clock,
             beacon: monitors.beacon,
             statuses: monitors.statuses,
-            directory: monitors.directory,
+            registry_snapshot: monitors.directory,
             duty_cache: Arc::default(),
             freshness: monitors.freshness,
             vault: Arc::new(vault),
-            rule: DoppelgangerHandle::default(),
+            doppelganger: DoppelgangerHandle::default(),
             lease: None,
-            recalled: BTreeSet::new(),
         };
         Self { watch, node, key }
     }
@@ -54,20 +53,24 @@ impl World {
     }
 
     fn may_sign(&self, epoch: u64) -> bool {
-        self.watch.rule.lock().may_sign(OWN, self.watch.vault.watched_from(&self.key, OWNER), Epoch(epoch))
+        self.watch.doppelganger.lock().may_sign(
+            OWN,
+            self.watch.vault.watched_from(&self.key, OWNER),
+            Epoch(epoch),
+        )
     }
 }
 
 #[tokio::test]
 async fn with_nobody_watched_nothing_is_asked() {
-    let mut world = World::new(None).await;
+    let world = World::new(None).await;
     world.watch.look(Slot(100), true).await;
     assert!(world.node.seen(PATH_LIVENESS).is_empty() && world.may_sign(3) && !world.watch.lacks_answer());
 }
 
 #[tokio::test]
 async fn the_answer_is_there_when_the_wait_ends() {
-    let mut world = World::new(Some(4)).await;
+    let world = World::new(Some(4)).await;
     world.say_live(false);
     for (slot, is_late, may_sign) in [(126, true, false), (127, false, false), (127, true, true)] {
         world.watch.look(Slot(slot), is_late).await;
@@ -77,31 +80,34 @@ async fn the_answer_is_there_when_the_wait_ends() {
 }
 
 #[tokio::test]
-async fn a_live_validator_is_held_and_told_of_once_an_epoch() {
-    let mut world = World::new(Some(3)).await;
-    let log = Log::start();
+async fn a_live_validator_is_held_and_asked_about_once_an_epoch() {
+    let world = World::new(Some(3)).await;
     world.say_live(true);
     for _ in 0..2 {
         world.watch.look(Slot(100), true).await;
         assert!(!world.may_sign(3));
-        assert_eq!((world.node.seen(PATH_LIVENESS).len(), log.count("validator is live")), (2, 2));
+        assert_eq!(world.node.seen(PATH_LIVENESS).len(), 2);
     }
     assert_eq!(world.watch.vault.last_seen_live(&world.key), Some(Epoch(3)));
 }
 
 #[tokio::test]
-async fn a_validator_that_is_live_in_its_wait_is_no_news() {
-    let mut world = World::new(Some(4)).await;
-    let log = Log::start();
-    world.say_live(true);
-    world.watch.look(Slot(100), true).await;
-    assert_eq!(world.watch.vault.last_seen_live(&world.key), Some(Epoch(3)));
-    assert_eq!(log.count("validator is live"), 0);
+async fn a_sighting_is_stored_once_and_only_for_a_watched_validator() {
+    for (from, stored) in [(Some(3), Some(Epoch(3))), (None, None)] {
+        let world = World::new(from).await;
+        world.watch.look(Slot(100), true).await;
+        world.watch.doppelganger.lock().record_answers(Epoch(3), &[(OWN, true)], false);
+        world.watch.look(Slot(100), true).await;
+        assert_eq!(world.watch.vault.last_seen_live(&world.key), stored);
+        let written = world.watch.vault.history_version();
+        world.watch.look(Slot(100), true).await;
+        assert_eq!(world.watch.vault.history_version(), written);
+    }
 }
 
 #[tokio::test]
 async fn a_signature_from_before_the_restart_is_no_second_signer() {
-    let mut world = World::new(Some(3)).await;
+    let world = World::new(Some(3)).await;
     let secret = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap();
     let share = SecretShare { validator: world.key, share: secret.public_key().to_bytes(), secret };
     let signer = share.signer();
@@ -125,7 +131,7 @@ async fn a_signature_from_before_the_restart_is_no_second_signer() {
 
 #[tokio::test]
 async fn live_says_nothing_of_a_member_of_the_sync_committee() {
-    let mut world = World::new(Some(3)).await;
+    let world = World::new(Some(3)).await;
     let duty = beacon::SyncDuty { public_key: world.key, validator_index: OWN, seats: vec![0] };
     world.watch.duty_cache.put_sync_duties(0, BTreeSet::from([OWN]), vec![duty]);
     world.say_live(true);
@@ -137,34 +143,34 @@ async fn live_says_nothing_of_a_member_of_the_sync_committee() {
 #[tokio::test]
 async fn without_liveness_the_chain_tells_an_epoch_later() {
     for (reward, may_sign) in [(-9, true), (9, false)] {
-        let mut world = World::new(Some(2)).await;
+        let world = World::new(Some(2)).await;
         let log = Log::start();
         world.node.on(PATH_LIVENESS, Answer::Json(400, "{}".to_owned()));
         world.watch.look(Slot(100), true).await;
         assert!(!world.may_sign(3) && world.watch.lacks_answer(), "nobody tells");
-        assert!(world.watch.rule.lock().status(Epoch(3)).unwrap().is_unanswered);
+        assert!(world.watch.doppelganger.lock().status(Epoch(4)).unwrap().is_unanswered);
         assert_eq!(log.count("no beacon node reports validator liveness"), 1);
         let was_asked = |epoch| !world.node.seen(&format!("{PATH_REWARDS}{epoch}")).is_empty();
-        assert_eq!([0, 1, 2].map(was_asked), [true, true, false]);
+        assert_eq!([0, 1, 2].map(was_asked), [false, true, false]);
         world.say_reward(reward);
         world.watch.look(Slot(100), true).await;
         assert_eq!((world.may_sign(3), world.may_sign(4)), (may_sign, may_sign));
-        assert!(world.watch.rule.lock().status(Epoch(3)).is_none_or(|status| !status.is_unanswered));
+        assert!(world.watch.doppelganger.lock().status(Epoch(4)).is_none_or(|status| !status.is_unanswered));
         assert_eq!(log.count("no beacon node reports validator liveness"), 1);
     }
 }
 
 #[tokio::test]
 async fn an_answer_without_the_validator_is_none() {
-    let mut world = World::new(Some(3)).await;
+    let world = World::new(Some(3)).await;
     world.node.on(PATH_LIVENESS, Answer::ok(r#"{"data":[]}"#));
     world.watch.look(Slot(100), true).await;
-    assert!(world.watch.rule.lock().status(Epoch(3)).unwrap().is_unanswered);
+    assert!(world.watch.doppelganger.lock().status(Epoch(4)).unwrap().is_unanswered);
 }
 
 #[tokio::test]
 async fn before_its_activation_a_validator_is_silent_without_a_question() {
-    let mut world = World::new(Some(2)).await;
+    let world = World::new(Some(2)).await;
     let status = world.watch.statuses.get(&world.key).unwrap();
     world.watch.statuses.remove(&[world.key]);
     assert!(world.watch.lacks_answer(), "its status is awaited");
@@ -176,28 +182,35 @@ async fn before_its_activation_a_validator_is_silent_without_a_question() {
 
 #[tokio::test]
 async fn only_a_quorum_after_the_wait_closes_the_stored_watch() {
-    let mut world = World::new(Some(3)).await;
+    let world = World::new(Some(3)).await;
     world.say_live(false);
     for (quorum, from) in [(2, Some(Epoch(3))), (3, None)] {
-        world.watch.rule.lock().record_quorum(OWN, Epoch(quorum));
+        world.watch.doppelganger.lock().record_quorum(OWN, Epoch(quorum));
         world.watch.look(Slot(100), true).await;
         assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), from);
     }
 }
 
 #[tokio::test]
-async fn in_a_standby_group_only_the_holder_closes_a_watch_and_says_so_once() {
+async fn in_a_standby_group_only_the_holder_closes_a_watch() {
     let mut world = World::new(Some(3)).await;
-    let log = Log::start();
     let group = Arc::new(Group::default());
     world.watch.lease = Some(Arc::clone(&group) as _);
-    world.watch.rule.lock().record_quorum(OWN, Epoch(3));
-    for (is_held, from) in [(false, Some(Epoch(3))), (true, None), (true, None)] {
+    world.watch.doppelganger.lock().record_quorum(OWN, Epoch(3));
+    for (is_held, from) in [(false, Some(Epoch(3))), (true, None)] {
         *group.is_held.lock().unwrap() = is_held;
         world.watch.look(Slot(100), true).await;
         assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), from);
     }
-    assert_eq!(log.count("doppelganger check passed"), 1);
+}
+
+#[tokio::test]
+async fn a_committee_that_was_heard_without_a_watch_is_not_watched_when_the_registry_is_read_again() {
+    let world = World::new(None).await;
+    world.watch.doppelganger.lock().record_quorum(OWN, Epoch(3));
+    world.watch.look(Slot(100), true).await;
+    world.watch.vault.open_watches(&[(world.key, Epoch(2))]).unwrap();
+    assert_eq!(world.watch.vault.watched_from(&world.key, OWNER), None);
 }
 
 #[tokio::test]
@@ -215,7 +228,7 @@ async fn the_task_looks_at_once_and_then_five_sixths_into_the_slot() {
 async fn a_missing_answer_is_looked_for_again_after_a_small_part_of_the_slot() {
     let world = World::new(Some(4)).await;
     let statuses = world.watch.statuses.clone();
-    let rule = world.watch.rule.clone();
+    let rule = world.watch.doppelganger.clone();
     let status = statuses.get(&world.key).unwrap();
     statuses.remove(&[world.key]);
     tokio::time::pause();

@@ -1,15 +1,15 @@
 //! What clears a validator under observation.
 
 use duty::collector::SignatureId;
-use duty::runner::{Signable, Submission};
-use duty::{CommitteeSubmission, SignedObject, SigningObject};
+use duty::runner::Submission;
+use duty::{CommitteeSubmission, SignedObject};
 use types::beacon::AnyProposedBlock;
 use types::{
-    BeaconRole, DataVersion, Epoch, PresetName, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty,
-    ValidatorIndex,
+    BeaconRole, DataVersion, Epoch, PresetName, PublicKeyBytes, Root, Signable, SignatureBytes, Slot,
+    ValidatorDuty, ValidatorIndex,
 };
 
-use crate::safety::doppelganger::{DoppelgangerHandle, doppelganger_gated_role};
+use crate::safety::doppelganger::DoppelgangerHandle;
 
 const BLOCK: &[u8] =
     include_bytes!("../../../../../rules/types/src/beacon/block/fixtures/capella_blinded.ssz");
@@ -22,8 +22,8 @@ fn is_cleared(watch: &DoppelgangerHandle) -> bool {
 #[test]
 fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
     for (role, object, clears) in [
-        (BeaconRole::SyncCommittee, SigningObject::SyncMessage(Root::ZERO), false),
-        (BeaconRole::Attester, SigningObject::Attestation(Default::default()), true),
+        (BeaconRole::SyncCommittee, Signable::SyncMessage(Root::ZERO), false),
+        (BeaconRole::Attester, Signable::Attestation(Default::default()), true),
     ] {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
@@ -34,9 +34,8 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
 }
 
 #[test]
-fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
+fn a_whole_block_clears_its_validator() {
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
-    assert_eq!(doppelganger_gated_role(&Signable::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) =
         (DoppelgangerHandle::default(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };

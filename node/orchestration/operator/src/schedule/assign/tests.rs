@@ -8,7 +8,7 @@ use crypto::bls::{PublicKey, SecretKey, Signature, verify};
 use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::split;
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Aggregate, FetchRequest, FetchedData, Signable, Submission, VersionedAggregate};
+use duty::runner::{Aggregate, FetchRequest, FetchedData, Submission};
 use duty::{DutyEnd, Effect, Input, Outcome, ValidatorKeys, recombine};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -21,8 +21,8 @@ use types::beacon::{
 use types::preset::ByPreset;
 use types::rules::{ForkSchedule, NetworkRules};
 use types::{
-    Address, CommitteeId, CommitteeIndex, Decode, List, Minimal, OperatorId, PresetName, Root,
-    SignatureBytes, SignedSsvMessage, TreeHash, signing,
+    Address, BeaconFork, CommitteeId, CommitteeIndex, Decode, Epoch, List, Minimal, OperatorId, PresetName,
+    Root, SignatureBytes, SignedSsvMessage, TreeHash, VersionedAggregate, signing,
 };
 use vault::{PendingExit, SecretShare, Vault, WatermarkFloor};
 
@@ -30,9 +30,11 @@ use super::*;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::run::DutyId;
 use crate::committee::signing::signer::DutySigner;
+use crate::committee::tests::unreachable_beacon;
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::identity::OperatorIdentity;
+use crate::safety::signing_guards::SigningGuards;
 
 const LOCAL: &str = include_str!("../../../../../rules/types/samples/local.toml");
 
@@ -83,14 +85,17 @@ impl World {
             .zip(&rsa)
             .map(|(id, rsa)| {
                 let vault = Arc::new(Vault::on_faulty_disk(Arc::clone(&rules)).unwrap().0);
+                let guards = SigningGuards::new(
+                    Arc::clone(&clock),
+                    unreachable_beacon(),
+                    Arc::clone(&vault),
+                    Arc::default(),
+                    freshness.clone(),
+                    DoppelgangerHandle::default(),
+                );
                 Operator {
                     identity: OperatorIdentity::new(*id, Arc::clone(rsa)),
-                    signer: DutySigner::new(
-                        Arc::clone(&vault),
-                        Arc::clone(&clock),
-                        DoppelgangerHandle::default(),
-                        freshness.clone(),
-                    ),
+                    signer: DutySigner::new(guards, None),
                     vault,
                     own: HashMap::new(),
                     duties: BTreeMap::new(),
@@ -366,7 +371,9 @@ fn assert_aggregated(world: &World) {
                     let ByPreset::Minimal(signed) = signed.as_ref() else { panic!("minimal") };
                     Some(signed.contribution.subcommittee_index)
                 }
-                Signable::Randao(_)
+                Signable::Attestation(_)
+                | Signable::SyncMessage(_)
+                | Signable::Randao(_)
                 | Signable::Block(_)
                 | Signable::SlotSelection(_)
                 | Signable::SyncSelection(_)

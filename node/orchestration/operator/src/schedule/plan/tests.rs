@@ -166,8 +166,8 @@ fn who_attests_may_be_selected_to_aggregate() {
     assert!(World::new(slot, &[7]).plan(Slot(3_206)).proposals.is_empty());
 }
 
-/// Which of validators 7 and 8 attest and aggregate, when the share of 8 may not attest and has this
-/// watermark floor for blocks.
+/// Which of validators 7 and 8 owe an attestation and an aggregate, when the share of 8 may not attest and
+/// has this watermark floor for blocks.
 fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorIndex>; 2] {
     let (world, waiting) = (World::new(slot, &[7, 8]), key(8));
     let known = PlanInputs {
@@ -175,7 +175,11 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
         may_propose: &|share, slot| share != waiting || highest_block < slot,
         ..world.plan_inputs()
     };
-    let plan = plan_slot(&known, slot).remove(&COMMITTEE).unwrap();
+    let mut plan = plan_slot(&known, slot).remove(&COMMITTEE).unwrap();
+    for role in [BeaconRole::Attester, BeaconRole::Aggregator] {
+        assert_eq!(plan.duties().filter(|duty| duty.role == role).count(), 2, "both are followed at least");
+    }
+    plan.remove_followed();
     [(plan.committee_duties, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(
         |(duties, role)| {
             duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
@@ -184,11 +188,12 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
 }
 
 #[test]
-fn a_validator_whose_whole_committee_waits_neither_attests_nor_aggregates() {
+fn a_new_share_follows_its_attestation_and_its_aggregate_and_owes_neither() {
     let assigned = vault::WatermarkFloor::for_new_share(&chain().network, Epoch(99), Slot(3_170), None).slot;
-    for (slot, floor) in [(3_171, assigned), (3_231, assigned), (5, Slot(0))] {
+    for (slot, floor) in [(3_171, assigned), (3_231, assigned)] {
         assert_eq!(attesters_and_aggregators(Slot(slot), floor), [[index(7)], [index(7)]]);
     }
+    assert!(World::new(Slot(5), &[7]).plan(Slot(5)).committee_duties.is_empty(), "nobody attests in epoch 0");
 }
 
 #[test]
@@ -249,6 +254,15 @@ fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
     let attesters: Vec<_> =
         world.plan(slot).payload_attestations.iter().map(|duty| duty.validator_index).collect();
     assert_eq!((attesters, world.plan(Slot(3_206)).payload_attestations.len()), (vec![index(7)], 0));
+    for (highest_block, planned) in [(slot, 1), (Slot(3_231), 0)] {
+        let may_propose = &|_, slot| highest_block < slot;
+        let inputs = PlanInputs { may_attest: &|_, _| false, may_propose, ..world.plan_inputs() };
+        assert_eq!(
+            plan_payload_attestations(&inputs, slot).len(),
+            planned,
+            "none in the wait of a new share"
+        );
+    }
 
     let proposal =
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
@@ -424,17 +438,16 @@ fn an_exit_keeps_the_slot_that_all_operators_know() {
 }
 
 #[test]
-fn a_share_that_waits_has_no_proposal_and_one_with_a_wrong_watermark_fails_it() {
-    let is_planned = |slot: u64, highest_block: u64| {
-        let world = World::new(Slot(slot), &[7]);
+fn a_share_that_waits_follows_its_proposal_and_one_with_a_wrong_watermark_fails_it() {
+    let is_owed = |highest_block: u64| {
+        let world = World::new(Slot(320), &[7]);
         let known = PlanInputs { may_propose: &|_, slot| Slot(highest_block) < slot, ..world.plan_inputs() };
-        plan_slot(&known, Slot(slot)).remove(&COMMITTEE).is_some_and(|plan| !plan.proposals.is_empty())
+        let plan = plan_slot(&known, Slot(320)).remove(&COMMITTEE).unwrap();
+        assert_eq!(plan.proposals.len(), 1);
+        !plan.followed.contains(index(7), BeaconRole::Proposer)
     };
-    assert_eq!(
-        [319, 320, 383, 384, u64::MAX].map(|highest| is_planned(320, highest)),
-        [true, false, false, true, true]
-    );
-    assert!(!is_planned(0, 0));
+    assert_eq!([319, 320, 383, 384, u64::MAX].map(is_owed), [true, false, false, true, true]);
+    assert!(World::new(Slot(0), &[7]).plan(Slot(0)).proposals.is_empty());
 }
 
 /// Counts the registrations of validator 7, whose liquidated cluster gets a new fee recipient in slot `event`

@@ -9,7 +9,7 @@ use types::rules::ChainRules;
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::arming::{JustifiedEpoch, ShareLoader};
+use crate::safety::share_loader::{JustifiedEpoch, ShareLoader};
 use crate::safety::clock_check::BeaconTimes;
 
 /// A local chain that is a thousand slots of three seconds old.

@@ -1,6 +1,6 @@
 //! Loads the key shares that the registry assigns to us into the vault, and stores the voluntary exits that
 //! owners request. Each share gets a watermark floor: minimum slashing protection watermarks, derived from
-//! the current slot.
+//! the current slot. With its floor it gets a watch for a second signer ([`crate::safety::doppelganger`]).
 //!
 //! The watermark floor is only as good as the clock. With a fast clock a share would refuse every attestation
 //! until that time has come; with a slow one it could attest in an epoch in which it has already attested
@@ -61,23 +61,23 @@ pub struct ShareLoader {
     vault: Arc<Vault>,
     clock: SlotClock,
     justified: JustifiedEpoch,
-    evidence: Box<dyn Fn() -> BeaconTimes + Send + Sync>,
+    beacon_times: Box<dyn Fn() -> BeaconTimes + Send + Sync>,
     /// If our clock is more than this many slots past the beacon nodes' head block, we suspect that it is
     /// fast. The clock check clamps this limit to between one and eight epochs.
     gap: u64,
 }
 
 impl ShareLoader {
-    /// Creates the service that loads key shares into `vault` for signing. `evidence` returns the beacon
+    /// Creates the service that loads key shares into `vault` for signing. `beacon_times` returns the beacon
     /// nodes' current head slots and clock offsets, against which our clock is checked.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,
         clock: SlotClock,
         justified: JustifiedEpoch,
-        evidence: impl Fn() -> BeaconTimes + Send + Sync + 'static,
+        beacon_times: impl Fn() -> BeaconTimes + Send + Sync + 'static,
     ) -> Self {
-        Self { vault, clock, justified, evidence: Box::new(evidence), gap: 0 }
+        Self { vault, clock, justified, beacon_times: Box::new(beacon_times), gap: 0 }
     }
 
     /// Sets the registry's maximum age (`safety.registry_max_age_s`), which also limits how old the head
@@ -114,8 +114,8 @@ impl ShareLoader {
         // the recovery of the slashing protection database.
         let looking = async {
             loop {
-                let armer = Arc::clone(&self);
-                let looked = tokio::task::spawn_blocking(move || armer.retry_pending_watermarks()).await;
+                let loader = Arc::clone(&self);
+                let looked = tokio::task::spawn_blocking(move || loader.retry_pending_watermarks()).await;
                 if let Some(error) = looked.ok().and_then(Result::err).and_then(permanent_failure) {
                     return error;
                 }
@@ -138,8 +138,7 @@ impl ShareLoader {
         let is_waiting = self.vault.count_temporary_floors(FloorStatus::OpenTime) > 0;
         let now = is_waiting.then(|| self.checked_current_slot(None).ok()).flatten();
         let floor = now.map(|now| self.worst_case_watermarks(now, None));
-        self.vault
-            .finalize_watermark_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
+        self.vault.finalize_watermark_floors(floor, self.justified.get())
     }
 
     /// Raises the slashing protection watermarks of all loaded key shares to the current epoch and the next
@@ -180,7 +179,7 @@ impl ShareLoader {
     /// Returns the current slot, after checking our clock against the beacon nodes. `last_block` is the
     /// timestamp of the newest execution block that assigns us a key share.
     fn checked_current_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
-        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
+        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.beacon_times)(), self.gap)
     }
 
     /// Returns the temporary slashing protection watermarks that a key share has until our clock has been
@@ -193,40 +192,54 @@ impl ShareLoader {
         let since = match arming {
             Arming::Resume => None,
             Arming::Anew => {
-                let time = since
-                    .filter(|time| is_plausible_timestamp(rules, unix_millis(), *time, &(self.evidence)()))?;
+                let time = since.filter(|time| {
+                    is_plausible_timestamp(rules, unix_millis(), *time, &(self.beacon_times)())
+                })?;
                 rules.epoch_at(time.saturating_mul(1_000))
             }
         };
         Some(WatermarkFloor::placeholder(&rules.network, since))
     }
 
-    /// Returns the validator and the first epoch after its wait, if its committee begins to sign. The wait is
-    /// used to look for a second signer ([`crate::safety::doppelganger`]). Nobody signs before genesis.
-    fn watch_of(&self, share: &ShareToArm) -> Option<(PublicKeyBytes, Epoch)> {
-        let time = share.since.filter(|_| share.committee_begins)?;
-        let epoch = self.clock.rules().epoch_at(time.saturating_mul(1_000))?;
-        Some((share.place.validator, epoch.saturating_add(QUIET_EPOCHS)))
+    /// Returns the epoch from which a key share that is enabled at slot `now` must wait, so that the
+    /// validator's previous operators can stop signing. `since` is the timestamp of the execution block that
+    /// assigned it. A share does not wait if it only resumes, or was assigned before genesis.
+    fn assigned_in(&self, now: Slot, since: Option<u64>, arming: Arming) -> Option<Epoch> {
+        match arming {
+            Arming::Resume => None,
+            Arming::Anew if let Some(time) = since => self.clock.rules().epoch_at(time.saturating_mul(1_000)),
+            Arming::Anew => Some(self.clock.epoch_of(now)),
+        }
+    }
+
+    /// Opens a watch on each key share that gets a floor. A quorum of its committee that the database knows
+    /// of, from after the share's wait, has closed it already. Nobody has signed before the chain's first
+    /// epoch is over, so a share that does not wait is watched only if the node starts later.
+    fn open_watches(&self, shares: &[ShareToArm], now: Slot, arming: Arming) -> Result<(), HistoryError> {
+        let vault = self.recover_vault();
+        let without_wait = (self.clock.epoch_of(now) > Epoch(0)).then_some(Epoch(1));
+        let mut watches = Vec::new();
+        for ShareToArm { place, since, .. } in shares {
+            if arming == Arming::Resume && vault.are_shares_loaded(&[place.share])? {
+                continue;
+            }
+            let wait_end =
+                self.assigned_in(now, *since, arming).map(|epoch| epoch.saturating_add(QUIET_EPOCHS));
+            watches.extend(wait_end.or(without_wait).map(|from| (place.validator, from)));
+        }
+        if watches.is_empty() { Ok(()) } else { vault.open_watches(&watches) }
     }
 
     /// Returns the initial slashing protection watermarks for a key share that is enabled for signing at slot
     /// `now`. `since` is the timestamp of the execution block that assigned the share to us.
     fn initial_watermarks(&self, now: Slot, since: Option<u64>, arming: Arming) -> WatermarkFloor {
-        let rules = self.clock.rules();
+        let network = &self.clock.rules().network;
         let justified = self.justified.get();
-        let epoch = rules.network.epoch_of(now);
-        let since = match (arming, since) {
-            (Arming::Resume, _) => return self.worst_case_watermarks(now, justified),
-            (Arming::Anew, None) => Some(epoch),
-            // A newly assigned key share normally waits, so that the validator's previous operators can stop
-            // signing. There is no wait if it was assigned before genesis, or in an execution block so old
-            // that its timestamp was not fetched.
-            (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
-        };
-        since.map_or_else(
-            || WatermarkFloor::at_current_slot(epoch, now, justified),
-            |since| WatermarkFloor::for_new_share(&rules.network, since, now, justified),
-        )
+        match self.assigned_in(now, since, arming) {
+            Some(epoch) => WatermarkFloor::for_new_share(network, epoch, now, justified),
+            None if arming == Arming::Resume => self.worst_case_watermarks(now, justified),
+            None => WatermarkFloor::at_current_slot(network.epoch_of(now), now, justified),
+        }
     }
 }
 
@@ -263,15 +276,16 @@ impl Armer for ShareLoader {
     /// Loads key shares into the vault for signing, each with its initial slashing protection watermarks.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_current_slot(shares.iter().filter_map(|share| share.since).max());
-        let watches: Vec<_> = shares.iter().filter_map(|share| self.watch_of(share)).collect();
+        let floor_of = |&ShareToArm { since, .. }: &ShareToArm| match now {
+            Ok(now) => Ok(self.initial_watermarks(now, since, arming)),
+            Err(doubt) => self.temporary_watermarks(since, arming).ok_or(doubt),
+        };
+        let floors = shares.iter().map(floor_of).collect::<Result<Vec<_>, _>>()?;
+        self.open_watches(&shares, now.unwrap_or_else(|_| self.clock.slot()), arming)?;
         let mut plain = Vec::new();
         let mut encrypted = Vec::new();
-        for ShareToArm { place, secret, since, .. } in shares {
+        for (ShareToArm { place, secret, .. }, floor) in shares.into_iter().zip(floors) {
             let SharePlace { validator, share } = place;
-            let floor = match now {
-                Ok(now) => self.initial_watermarks(now, since, arming),
-                Err(doubt) => self.temporary_watermarks(since, arming).ok_or(doubt)?,
-            };
             match secret {
                 ShareKey::Plain(secret) => plain.push((SecretShare { validator, share, secret }, floor)),
                 ShareKey::Encrypted(ciphertext) => {
@@ -279,20 +293,18 @@ impl Armer for ShareLoader {
                 }
             }
         }
-        let how = match arming {
+        let load_reason = match arming {
             Arming::Resume => vault::LoadReason::Resume,
             Arming::Anew => vault::LoadReason::Anew,
         };
-        if !watches.is_empty() {
-            self.recover_vault().open_watches(&watches)?;
-        }
         if !plain.is_empty() {
-            self.recover_vault().load_shares_with_floors(plain, how)?;
+            self.recover_vault().load_shares_with_floors(plain, load_reason)?;
         }
         if !encrypted.is_empty() {
-            self.recover_vault().load_encrypted_shares(encrypted, how)?;
+            self.recover_vault().load_encrypted_shares(encrypted, load_reason)?;
         }
-        if let (Err(doubt), shares @ 1..) = (now, self.vault.count_temporary_floors(FloorStatus::OpenTime)) {
+        let shares = self.vault.count_temporary_floors(FloorStatus::OpenTime);
+        if let Some(doubt) = now.err().filter(|_| shares > 0) {
             tracing::warn!(shares, "shares are waiting to be activated: {doubt}");
         }
         Ok(())

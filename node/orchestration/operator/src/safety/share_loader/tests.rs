@@ -46,7 +46,7 @@ impl World {
         let share = secret.public_key().to_bytes();
         let place = SharePlace { validator: PublicKeyBytes([number; 48]), share };
         let secret = ShareKey::Plain(secret);
-        self.armer.arm(vec![ShareToArm { place, secret, since, committee_begins: true }], arming)
+        self.armer.arm(vec![ShareToArm { place, secret, since }], arming)
     }
 
     fn watermarks(&self, number: u8) -> Option<Watermarks> {
@@ -308,19 +308,48 @@ fn a_rebound_share_belongs_to_its_new_validator_alone() {
     assert_eq!(world.armer.claim(&[place(1), other]).unwrap(), [place(1)]);
 }
 
+impl World {
+    fn watched_from(&self, number: u8) -> Option<Epoch> {
+        self.vault.watched_from(&PublicKeyBytes([number; 48]), types::Address::ZERO)
+    }
+}
+
 #[test]
-fn a_validator_is_watched_through_its_wait_if_its_committee_begins_to_sign() {
+fn a_share_is_watched_whenever_it_gets_a_floor_however_old_its_registration() {
     let world = World::new();
-    let now = world.time_of(world.clock.slot());
-    let after_the_wait = Some(world.clock.epoch().saturating_add(2));
-    for (number, since, committee_begins, from) in
-        [(1, now, true, after_the_wait), (2, now, false, None), (3, Some(0), true, None)]
-    {
-        let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
-        let place =
-            SharePlace { validator: PublicKeyBytes([number; 48]), share: secret.public_key().to_bytes() };
-        let share = ShareToArm { place, secret: ShareKey::Plain(secret), since, committee_begins };
-        world.armer.arm(vec![share], Arming::Anew).unwrap();
-        assert_eq!(world.vault.watched_from(&place.validator, types::Address::ZERO), from, "{number}");
+    let after_the_wait = world.clock.epoch().saturating_add(2);
+    for (number, since, arming, from) in [
+        (1, world.time_of(world.clock.slot()), Arming::Anew, after_the_wait),
+        (2, world.time_of(Slot(5 * 32)), Arming::Anew, Epoch(7)),
+        (3, Some(0), Arming::Anew, Epoch(1)),
+        (4, None, Arming::Anew, after_the_wait),
+        (5, None, Arming::Resume, Epoch(1)),
+    ] {
+        world.arm(number, since, arming).unwrap();
+        assert_eq!(world.watched_from(number), Some(from), "{number}");
+    }
+}
+
+#[test]
+fn a_restart_opens_no_watch_on_a_share_that_an_earlier_version_has_loaded() {
+    let world = World::new();
+    let secret = SecretKey::from_be_bytes(&[1; 32]).unwrap();
+    let share =
+        SecretShare { validator: PublicKeyBytes([1; 48]), share: secret.public_key().to_bytes(), secret };
+    let floor = WatermarkFloor::new_final(Epoch(1), Epoch(2), Slot(64));
+    world.vault.load_shares(vec![share], floor, vault::LoadReason::Anew).unwrap();
+    world.arm(1, None, Arming::Resume).unwrap();
+    assert_eq!(world.watched_from(1), None);
+    world.arm(1, Some(0), Arming::Anew).unwrap();
+    assert_eq!(world.watched_from(1), Some(Epoch(1)));
+}
+
+#[test]
+fn a_node_that_starts_with_the_chain_watches_nothing_from_before_genesis() {
+    let now = unix_millis() / 1_000;
+    for genesis in [now + 1_000, now - 4] {
+        let world = World::with_genesis(genesis);
+        world.arm(1, Some(0), Arming::Anew).unwrap();
+        assert_eq!(world.watched_from(1), None);
     }
 }
