@@ -62,6 +62,8 @@ const MISTAKES = [
   ["node", { config: { proposals: { builders: [{ url: "https://builder.example", auth_data: 0x1234 }] } } }, "put it in quotes"],
   ["node", { config: { p2p: { bootnodes: [null] } } }, "empty entry"],
   ["node", { config: { safety: { doppleganger: true } } }, "not a known setting"],
+  ["node", { config: { safety: { slashing_brake: true } } }, "slashing_brake_release: manual"],
+  ["node", { config: { safety: { second_copy: false } } }, "detect_duplicate_instance: false"],
   ["node", { config: { beacon: { urls: ["http://$(HOST_IP):5052"] } } }, "nothing expands"],
   ["node", { config: { p2p: { external_address: "$HOST_IP" } } }, "nothing expands"],
   ["node", { config: { beacon: { urls: ["https://ann:se/cret@beacon.example"] } } }, "no place for secrets"],
