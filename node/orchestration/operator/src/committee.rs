@@ -19,7 +19,7 @@
 //! | 4 ↩ | `attestations/fetch.rs` | Gets attestation data (`data.rs`) and the shares' watermarks. |
 //! | 5 | `messages/broadcast.rs` | Signs and publishes QBFT messages. `consensus/timers.rs` ends rounds. |
 //! | 6 ↩ | `signing/requests.rs` | Requests partial signatures for the decided beacon vote. |
-//! | | `signing/signer/attestations.rs` | Applies safety checks and slashing protection, and signs. |
+//! | | `signing/signer/partials.rs` | Applies the guards and slashing protection, and signs. |
 //! | 7 | `messages/broadcast.rs` | Publishes the partial signatures. |
 //! | 8 ↩ | `signing/recombine.rs` | Recombines a quorum of them, and verifies the result (`recombiner.rs`). |
 //! | 9 ↩ | `attestations/submit.rs` | Submits the attestations, and again (`resubmit.rs`). |

@@ -159,7 +159,7 @@ impl GossipProcessor {
         // preferences are for a slot far in the future, and do not show that their signer will be online
         // then.
         let spoken = slot.min(self.context.clock.slot().next());
-        self.context.guards.quorums.record_message(&candidate, spoken);
+        self.context.monitors.quorums.record_message(&candidate, spoken);
         let id = DutyId { slot, message_id: candidate.message.ssv_message.msg_id };
         let (now, cost) = (self.context.clock.slot(), DutyCost::of_received_message(validation_time));
         self.context.costs.add_message_cost(now, &self.context.directory.load(), &id.message_id, cost);
@@ -216,7 +216,7 @@ impl MessageHandler for GossipProcessor {
             && !self.detect_duplicate_instance(&candidate, &from)
         {
             if DuplicateProbe::parse(&candidate.message.ssv_message).is_some() {
-                context.guards.quorums.record_duplicate_probe(candidate.committee, candidate.slot());
+                context.monitors.quorums.record_duplicate_probe(candidate.committee, candidate.slot());
             } else {
                 self.deliver_to_committee(candidate, began.elapsed());
             }

@@ -33,6 +33,7 @@ use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::BeaconTimes;
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::subscriptions::GossipSubscriptions;
@@ -93,7 +94,8 @@ impl Observer {
             ledger: Arc::clone(&ledger),
             journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
             log,
-            guards: Arc::default(),
+            monitors: Arc::default(),
+            doppelganger: DoppelgangerHandle::default(),
             freshness: RegistryFreshness::new(Arc::clone(&clock), registry, None)
                 .with_head_slot_source(newest_block),
             verdicts: VerdictCounters::default(),

@@ -236,7 +236,11 @@ impl RemoteSigning for Client {
                 match wait().and_then(|answer| self.verdicts_with_reload(part, answer)) {
                     Ok(verdicts) => {
                         answers.extend(part.iter().zip(verdicts).map(|(request, verdict)| {
-                            signature_from_verdict(request, roots.root_for(&request.message), verdict)
+                            signature_from_verdict(
+                                request,
+                                roots.root_for(request.slot, &request.object),
+                                verdict,
+                            )
                         }));
                     }
                     Err(error) => answers.extend(part.iter().map(|_| Err(error.refusal()))),

@@ -10,13 +10,10 @@ use crypto::rsa::OperatorPrivateKey;
 use parking_lot::Mutex;
 use ssz::Decode;
 use types::{
-    ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot,
-    SsvMessage,
+    ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Signable,
+    Slot, SsvMessage,
 };
-use vault::{
-    HistoryError, Message, NonSlashable, Request, SecretShare, Session, SignRefusal, SignerId, SignerVault,
-    Watermarks,
-};
+use vault::{HistoryError, Request, SecretShare, Session, SignRefusal, SignerId, SignerVault, Watermarks};
 
 use crate::wire::{
     Batch, Ciphertext, Load, PROTOCOL, ShareToLoad, SignRequest, SignerInfo, Text, Verdict, WireRequest,
@@ -186,7 +183,7 @@ impl Service {
         let mut allowed = Vec::new();
         let allow = |request: SignRequest| {
             let request: Request = request.into_request(self.network.preset).map_err(|_| NOT_UNDERSTOOD)?;
-            if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
+            if let Signable::Exit(exit) = &request.object {
                 tracing::warn!(name: common::NEVER_FOLDED, validator = %exit.validator_index, allowed = self.signs_exits, "a node requested a voluntary exit");
                 if !self.signs_exits {
                     return Err("it runs with --refuse-exits");

@@ -118,7 +118,7 @@ impl Shares {
         let mut all = self.0.lock();
         for (request, _) in requests.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
             if let Some(entry) = all.get_mut(&request.signer.share) {
-                entry.watermarks = request.message.watermarks_after_signing(entry.watermarks);
+                entry.watermarks = request.watermarks_after_signing(entry.watermarks);
             }
         }
     }

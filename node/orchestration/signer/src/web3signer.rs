@@ -18,12 +18,9 @@ use parking_lot::Mutex;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
-use types::{ChainRules, PublicKeyBytes, SignatureBytes};
+use types::{ChainRules, PublicKeyBytes, Signable, SignatureBytes, VersionedAggregate};
 use vault::interchange::Interchange;
-use vault::{
-    EncryptedShare, Message, NonSlashable, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId,
-    Watermarks,
-};
+use vault::{EncryptedShare, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId, Watermarks};
 use zeroize::Zeroizing;
 
 pub use api::Web3Api;
@@ -87,16 +84,12 @@ impl Web3Signer {
     }
 
     /// A failure affects only this request: only the check in [`RemoteSigner::maintain`] detects an outage.
-    async fn sign_one(
-        &self,
-        Request { signer, message }: &Request,
-        asked: Instant,
-    ) -> Result<SignatureBytes> {
+    async fn sign_one(&self, request: &Request, asked: Instant) -> Result<SignatureBytes> {
         let slot = Duration::from_millis(self.chain.network.slot_millis());
-        let _permit = self.lanes.acquire(message, asked + slot).await?;
+        let _permit = self.lanes.acquire(&request.object, asked + slot).await?;
         self.health.require_up()?;
-        let body = body::body(message, &self.chain).map_err(|why| SignerError::Refused(why.to_owned()))?;
-        match self.api.sign(signer.share, &body).await? {
+        let body = body::body(request, &self.chain).map_err(|why| SignerError::Refused(why.to_owned()))?;
+        match self.api.sign(request.signer.share, &body).await? {
             Reply::Signed(signature) => Ok(signature),
             Reply::NoKey => {
                 self.is_list_stale.store(true, Ordering::Relaxed);
@@ -106,26 +99,23 @@ impl Web3Signer {
                 let lack = self
                     .gloas
                     .missing_support()
-                    .filter(|_| self.needs_gloas(message) && status.as_u16() != 412);
+                    .filter(|_| self.needs_gloas(&request.object) && status.as_u16() != 412);
                 Err(lack.map_or_else(|| api::refused(status), SignerError::Refused))
             }
         }
     }
 
     /// Whether signing this message needs web3signer's Gloas support.
-    fn needs_gloas(&self, message: &Message) -> bool {
-        if let Message::Block(header) = message {
+    fn needs_gloas(&self, object: &Signable) -> bool {
+        if let Signable::Block(header) = object {
             return self.chain.beacon.fork_at(self.chain.network.epoch_of(header.slot)).is_gloas();
         }
         matches!(
-            message,
-            Message::Object(
-                _,
-                NonSlashable::AggregateGloas(_)
-                    | NonSlashable::PayloadAttestation(_)
-                    | NonSlashable::Preferences(_)
-                    | NonSlashable::RequestAuth(_)
-            )
+            object,
+            Signable::Aggregate(VersionedAggregate::Gloas(_))
+                | Signable::PayloadAttestation(_)
+                | Signable::Preferences(_)
+                | Signable::RequestAuth(_)
         )
     }
 
@@ -247,8 +237,7 @@ impl RemoteSigning for Web3Signer {
             let answers = answers.unwrap_or_else(|| vec![Err(SignRefusal::SignerDown); requests.len()]);
             self.shares.note_signed(requests, &answers);
             // Envelopes are never sent to web3signer, so they must not count as its failures.
-            let is_asked =
-                |request: &Request| !matches!(request.message, Message::Object(_, NonSlashable::Envelope(_)));
+            let is_asked = |request: &Request| !matches!(request.object, Signable::Envelope(_));
             let asked = requests.iter().zip(&answers).filter(|(request, _)| is_asked(request));
             if asked.clone().next().is_some() {
                 self.does_sign.store(answers.iter().any(Result::is_ok), Ordering::Relaxed);

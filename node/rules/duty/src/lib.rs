@@ -37,7 +37,7 @@ mod warning;
 pub use answer::{SubmitError, WithholdReason};
 pub use committee::{
     AnyBeaconVote, AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSetup, CommitteeSubmission,
-    LocalAttestationData, SignRequest, SignedObject, SigningObject, SigningResult, SigningTask, Watermark,
+    LocalAttestationData, SignRequest, SignedObject, SigningResult, Watermark,
 };
 pub use quotas::{BufferQuotas, Quota};
 pub use reason::{DutyPhase, FailureReason};

@@ -97,7 +97,7 @@ types::named_enum! {
         /// This node did not sign, because its beacon nodes had imported the chain head only optimistically.
         HeadUnverified => "head_unverified",
         /// This node did not sign, because it paused signing for all of the owner's validators after one of
-        /// them was slashed.
+        /// them was slashed or attested twice.
         SlashingBrake => "slashing_brake",
         /// Less than a quorum of post-consensus partial signatures arrived.
         PartialSignaturesMissing => "partial_signatures_missing",
@@ -210,7 +210,9 @@ impl FailureReason {
             Self::HeadUnverified => {
                 "The committee decided on a block that none of this node's execution clients has verified, so this node did not sign."
             }
-            Self::SlashingBrake => "A validator of the same owner was slashed, so this node did not sign.",
+            Self::SlashingBrake => {
+                "A validator of the same owner was slashed or attested twice, so this node did not sign."
+            }
             Self::PartialSignaturesMissing => {
                 "The committee decided, but too few operators sent their partial signature afterwards."
             }
@@ -262,13 +264,13 @@ impl FailureReason {
                 "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the round leader."
             }
             Self::SlashingBrake => {
-                "Have the owner find and stop whatever else signs with its keys. The pause ends by itself after two whole epochs; with safety.slashing_brake, run `capstan release-brake OWNER`."
+                "Have the owner find and stop whatever else signs with its keys. The pause ends by itself after two whole epochs; with safety.slashing_brake_release = \"manual\", run `capstan release-brake OWNER`."
             }
             Self::PreSignaturesInvalid | Self::PartialSignaturesInvalid => {
                 "Contact the listed operators: their share or their software is faulty. If this node is listed, check that it uses the operator key that it was registered with."
             }
             Self::NoAttestationData | Self::NoOwnValue => {
-                "Check that your beacon node is running, synced, reachable and fast enough. Add a fallback to beacon.urls for when it fails."
+                "Check that your beacon nodes are running, synced, reachable and fast enough. `capstan status` names each one that fails, and what it does not answer."
             }
             Self::OwnValueRefused => {
                 "Check your beacon node: it serves a stale or wrong view of the chain, or has switched forks. If the beacon node is right, `capstan status` shows whether the slashing protection watermarks are ahead of the chain."
@@ -292,7 +294,7 @@ impl FailureReason {
                 "Check the beacon node's response. A beacon node that is behind, or on a different fork, rejects valid objects."
             }
             Self::SubmissionUnanswered => {
-                "Check that your beacon node is running and reachable. Add a fallback to beacon.urls for when it fails."
+                "Check that your beacon nodes are running and reachable. `capstan status` names each one that fails, and what it does not answer."
             }
         }
     }

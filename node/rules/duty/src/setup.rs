@@ -38,7 +38,7 @@ impl CommonSetup {
     pub fn qbft_config(&self) -> Config {
         Config {
             committee: self.committee.clone(),
-            leader: Arc::clone(&self.leader),
+            leader_selector: Arc::clone(&self.leader),
             verifier: Arc::clone(&self.verifier),
             cut_off: self.cut_off,
             capacity: INSTANCE_CAPACITY,

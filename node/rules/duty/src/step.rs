@@ -4,7 +4,9 @@
 
 use qbft::UnsignedMessage;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
-use types::{BeaconRole, OperatorId, Round, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex};
+use types::{
+    BeaconRole, OperatorId, Round, Signable, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex,
+};
 
 use crate::answer::{SubmitError, WithholdReason};
 use crate::collector::SignatureId;
@@ -12,7 +14,7 @@ use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, S
 use crate::reason::FailureReason;
 use crate::recombine::{RecombineResult, RecombineTask};
 use crate::refusal::Refusal;
-use crate::runner::{FetchRequest, FetchedData, ShareSignRequest, Signable, Submission};
+use crate::runner::{FetchRequest, FetchedData, ShareSignRequest, Submission};
 
 /// The result of one step of a duty runner: the effects to perform and, if the input was refused, the reason.
 /// The caller must perform the effects even after a refusal, because the runner's state may already have

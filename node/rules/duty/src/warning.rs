@@ -34,7 +34,8 @@ types::named_enum! {
         AfterMove => "after_move",
         /// This node withheld its signature, because its copy of the SSV registry was stale.
         RegistryLag => "registry_lag",
-        /// This node withheld its signature, because a validator of the same owner was slashed.
+        /// This node withheld its signature, because a validator of the same owner was slashed or attested
+        /// twice.
         Braked => "braked",
         /// This node's clock differed from its beacon nodes' clocks when the duty started.
         ClockOff => "clock_off",
@@ -112,7 +113,7 @@ impl Warning {
                 "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."
             }
             Self::Braked => {
-                "This node did not sign, because a validator of the same owner was slashed; the duty was left to the rest of the committee."
+                "This node did not sign, because a validator of the same owner was slashed or attested twice; the duty was left to the rest of the committee."
             }
             Self::ClockOff => {
                 "When the duty started, this node's clock differed from its beacon nodes' clocks by more than 100 ms."

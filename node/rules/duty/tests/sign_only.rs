@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Domains, Signable, SignedDutyMessage, Submission};
+use duty::runner::{SignedDutyMessage, Submission};
 use duty::sign_only::{SignOnlyRunner, SignOnlySetup};
 use duty::{CommitteeKeys, DutyEnd, Effect, FailureReason, Input, SubmitError, recombine};
 use qbft::Committee;
@@ -22,8 +22,8 @@ use rand_chacha::rand_core::SeedableRng;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::{
-    Address, BeaconRole, ByteList, DomainType, OperatorId, PublicKeyBytes, Root, RunnerRole,
-    SignedSsvMessage, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
+    Address, BeaconRole, ByteList, DomainType, Domains, OperatorId, PublicKeyBytes, Root, RunnerRole,
+    Signable, SignedSsvMessage, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
 use deal::{Dealt, deal};

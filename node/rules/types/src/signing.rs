@@ -8,6 +8,7 @@ use tree_hash_derive::TreeHash;
 
 use crate::beacon::ForkVersion;
 use crate::ids::{Root, byte_id};
+use crate::signable::Signable;
 
 byte_id! {
     /// Separates signatures over different kinds of objects, forks and chains.
@@ -70,6 +71,54 @@ impl BeaconDomainType {
             Self::PtcAttester => [0x0c, 0, 0, 0],
             Self::ProposerPreferences => [0x0d, 0, 0, 0],
         }
+    }
+}
+
+/// The fork versions and genesis validators root from which the domains of one epoch are computed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Domains {
+    /// The fork version of the epoch.
+    pub current: ForkVersion,
+    /// The Capella fork version, under which all voluntary exits are signed (EIP-7044).
+    pub capella: ForkVersion,
+    /// The genesis fork version, under which deposits and messages to builders are signed.
+    pub genesis: ForkVersion,
+    /// The chain's genesis validators root.
+    pub genesis_validators_root: Root,
+}
+
+impl Domains {
+    /// Returns the beacon signing domain of the domain type `kind`, computed with the fork version that
+    /// applies to that type (ssv-spec `types/beacon_types.go`, EIP-7044, builder-specs).
+    #[must_use]
+    pub fn domain_for(&self, kind: BeaconDomainType) -> BeaconDomain {
+        match kind {
+            BeaconDomainType::VoluntaryExit => {
+                compute_domain(kind, self.capella, self.genesis_validators_root)
+            }
+            BeaconDomainType::ApplicationBuilder
+            | BeaconDomainType::BuilderRequestAuth
+            | BeaconDomainType::Deposit => compute_domain(kind, self.genesis, Root::ZERO),
+            BeaconDomainType::Proposer
+            | BeaconDomainType::Attester
+            | BeaconDomainType::Randao
+            | BeaconDomainType::SelectionProof
+            | BeaconDomainType::AggregateAndProof
+            | BeaconDomainType::SyncCommittee
+            | BeaconDomainType::SyncCommitteeSelectionProof
+            | BeaconDomainType::ContributionAndProof
+            | BeaconDomainType::BeaconBuilder
+            | BeaconDomainType::PtcAttester
+            | BeaconDomainType::ProposerPreferences => {
+                compute_domain(kind, self.current, self.genesis_validators_root)
+            }
+        }
+    }
+
+    /// Computes the signing root of a message from its hash tree root and its beacon signing domain.
+    #[must_use]
+    pub fn signing_root(&self, object: &Signable) -> Root {
+        signing_root(object.root(), self.domain_for(object.domain()))
     }
 }
 

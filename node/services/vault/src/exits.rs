@@ -2,7 +2,7 @@
 //! a beacon node.
 //!
 //! An exit is irreversible, and the contract event that requests it is processed only once. So the request is
-//! stored before it is acted on, it survives a restart, and [`crate::Vault::sign_non_slashable`] signs no
+//! stored before it is acted on, it survives a restart, and [`crate::Vault::sign`] signs no
 //! exit without one.
 //!
 //! **Bound**: one request per validator (the first one of the latest epoch), and at most [`MAX_PENDING`] in

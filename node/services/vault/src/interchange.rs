@@ -14,7 +14,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::{HistoryError, Result};
 use crate::history::{self, AttestationRecord, ChainClock, SlashingDbTxn, Watermarks, WatermarksRow};
-use crate::rules::is_slashable_pair;
+use crate::rules::{VoteEpochs, is_slashable_pair};
 
 /// The supported version of the EIP-3076 interchange format.
 pub const FORMAT_VERSION: &str = "5";
@@ -273,7 +273,7 @@ pub fn share_reports(db: &HistoryDb) -> Result<Vec<ShareReport>> {
 /// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
 fn share_report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport> {
     let records = history::read_attestations(db, &share)?;
-    let pair = |record: &AttestationRecord| (record.source, record.target);
+    let pair = |record: &AttestationRecord| VoteEpochs::new(record.source, record.target);
     let later = |index: usize| records.iter().skip(index.saturating_add(1));
     let slashable = |(index, record): (usize, &AttestationRecord)| {
         later(index).filter(|other| is_slashable_pair(pair(record), pair(other))).count()

@@ -9,7 +9,7 @@ use types::PublicKeyBytes;
 
 use crate::error::SignRefusal;
 use crate::floor::FloorStatus;
-use crate::open_floors::TemporaryMinWatermarks;
+use crate::open_floors::OpenFloors;
 use crate::permit::SignerId;
 
 /// A decrypted key share, to be loaded for signing by [`crate::Vault::load_shares`].
@@ -44,7 +44,7 @@ struct LoadedShare {
 #[derive(Default)]
 pub(crate) struct KeyRing {
     held: RwLock<HashMap<PublicKeyBytes, LoadedShare>>,
-    pub floors: TemporaryMinWatermarks,
+    pub floors: OpenFloors,
 }
 
 impl KeyRing {

@@ -18,14 +18,13 @@
 //!
 //! # Rules
 //!
-//! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and
-//!    [`Vault::permit_blocks`] check and record a batch of requests in one database transaction, and return
-//!    only when it is on disk. [`Vault::sign_permitted`] consumes the permits. A [`Permit`] cannot be
-//!    constructed, copied or deserialised outside this crate. Messages that are not slashable
-//!    ([`NonSlashable`], sync committee messages) need none.
-//! 2. **The vault computes what it signs.** Requests are typed objects. Their domain and signing root are
-//!    computed here, for the chain to which the database is bound. No function signs bytes or a root that a
-//!    caller supplies.
+//! 1. **No slashable signature without a permit.** [`Vault::sign`] first gets one for each attestation and
+//!    block. [`Vault::permit_attestations`] and [`Vault::permit_blocks`] check and record a batch in one
+//!    database transaction, and return only when it is on disk. [`Vault::sign_permitted`] consumes the
+//!    permits. A [`Permit`] cannot be constructed, copied or deserialised outside this crate.
+//! 2. **The vault computes what it signs.** A request holds a [`types::Signable`], whose signing root is
+//!    computed for the chain to which the database is bound. No function signs bytes or a root that a caller
+//!    supplies.
 //! 3. **A check has three results:** safe, the same data as before (safe too: the signature is the same), or
 //!    refused with a reason. See [`rules`].
 //! 4. **A share without a record cannot sign.** It must first be loaded, which stores its watermarks durably.
@@ -71,7 +70,6 @@ mod history;
 pub mod interchange;
 mod keys;
 mod last_slot;
-mod object;
 mod open_floors;
 mod permit;
 mod recovery;
@@ -87,16 +85,15 @@ mod watch;
 
 pub use arming::LoadReason;
 pub use backup::HistoryBackup;
-pub use brake::{SlashingPause, read_pauses};
+pub use brake::{DoubleVoteEpochs, SlashingPause, read_pauses};
 pub use error::{HistoryError, LoadError, SignRefusal};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{FloorStatus, WatermarkFloor};
 pub use history::Watermarks;
 pub use keys::SecretShare;
-pub use object::{NonSlashable, NonSlashableRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, SignerId};
 pub use remote::{EncryptedShare, PendingSignatures, RemoteSigning};
-pub use request::{Message, Request, SigningRootCache};
+pub use request::{Request, SigningRootCache};
 pub use retire::retire_shares;
 pub use served::{MAX_SERVED_SHARES, Session, SignerVault};
 pub use sign::ShareSignature;

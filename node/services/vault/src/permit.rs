@@ -37,7 +37,7 @@ pub struct BlockRequest {
 ///
 /// ```compile_fail
 /// # fn forge(signer: vault::SignerId, root: types::Root) {
-/// let permit = vault::Permit { signer, root, remote: None };
+/// let permit = vault::Permit { signer, root, remote_signature: None };
 /// # }
 /// ```
 ///
@@ -81,24 +81,24 @@ pub struct Permit {
     root: Root,
     /// The remote signer's signature, if a remote signer is configured. That signer has done its own slashing
     /// check.
-    remote: Option<SignatureBytes>,
+    remote_signature: Option<SignatureBytes>,
 }
 
 impl Permit {
     /// Creates the approval to sign `root`. Call it only after the attestation or block is committed to the
     /// slashing protection database.
     pub(crate) const fn grant(signer: SignerId, root: Root) -> Self {
-        Self { signer, root, remote: None }
+        Self { signer, root, remote_signature: None }
     }
 
     /// Attaches the signature that the remote signer returned.
     pub(crate) const fn with_remote_signature(self, signature: SignatureBytes) -> Self {
-        Self { remote: Some(signature), ..self }
+        Self { remote_signature: Some(signature), ..self }
     }
 
     /// Returns the remote signer's signature of this message, or `None` if no remote signer is configured.
     pub(crate) const fn remote_signature(&self) -> Option<SignatureBytes> {
-        self.remote
+        self.remote_signature
     }
 
     /// Returns the validator and key share that slashing protection has approved to sign.

@@ -3,15 +3,14 @@
 
 use std::sync::Arc;
 
-use types::SignatureBytes;
+use types::{Signable, SignatureBytes};
 
 use crate::arming::LoadReason;
 use crate::error::{LoadError, SignRefusal};
 use crate::floor::WatermarkFloor;
 use crate::history::Watermarks;
-use crate::object::NonSlashable;
 use crate::permit::{Permit, SignerId};
-use crate::request::{Message, Request};
+use crate::request::Request;
 use crate::sign::ShareSignature;
 use crate::stopwatch::SigningIo;
 use crate::vault::Vault;
@@ -88,7 +87,10 @@ impl Vault {
     ) -> Vec<Result<Permit, SignRefusal>> {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
-        let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above_watermarks(&row.watermarks));
+        if requests.is_empty() {
+            return Vec::new();
+        }
+        let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.is_above_watermarks(&row.watermarks));
         // If possible, save time by letting the node and the remote signer write their slashing protection
         // databases in parallel. A node in a standby group must finish its own write before it contacts the
         // signer, because only that write proves that it is still the active node.
@@ -116,24 +118,26 @@ impl Vault {
         remote: &dyn RemoteSigning,
         requests: &[Request],
     ) -> Vec<Result<ShareSignature, SignRefusal>> {
+        if requests.is_empty() {
+            return Vec::new();
+        }
         let allowed = |request: &Request| {
             self.keys.check_can_sign(&request.signer)?;
-            if let Message::Object(_, NonSlashable::Exit(exit)) = &request.message {
+            if let Signable::Exit(exit) = &request.object {
                 self.check_exit_requested(&request.signer, exit)?;
             }
             Ok(request.clone())
         };
         // Do not time builder registrations. They come in batches of thousands, which would distort the
         // measured latency of the remote signer.
-        let is_bulk =
-            |one: &Request| matches!(one.message, Message::Object(_, NonSlashable::Registration(_)));
+        let is_bulk = |one: &Request| matches!(one.object, Signable::Registration(_));
         let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(SigningIo::Remote));
         let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);
-        let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {
+        let signed = |(request, signature): (&Request, Result<_, _>)| {
             signature.map(|signature| ShareSignature {
-                signer: *signer,
-                root: message.signing_root(&self.chain),
+                signer: request.signer,
+                root: request.signing_root(&self.chain),
                 signature,
             })
         };

@@ -1,82 +1,64 @@
-//! One type for all messages that a key share can sign, as they are sent to a remote signer.
+//! What the vault, or a remote signer, is asked to sign.
 
-use types::beacon::{AttestationData, BeaconBlockHeader};
-use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
+use types::{ChainRules, Root, Signable, Slot};
 
 use crate::history::Watermarks;
-use crate::object::NonSlashable;
 use crate::permit::SignerId;
 use crate::rules;
 
-/// A beacon chain message to sign. There is deliberately no variant for raw bytes or a signing root.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Message {
-    /// An attestation.
-    Attestation(AttestationData),
-    /// A block.
-    Block(BeaconBlockHeader),
-    /// A sync committee message: the slot and its head block.
-    Sync(Slot, Root),
-    /// A non-slashable message other than a sync committee message, with the slot of its duty.
-    Object(Slot, NonSlashable),
-}
-
-/// A signing request: a beacon chain message and the key share that is to sign it.
+/// A message and the key share that is to sign it. A signing root cannot be passed instead of the message:
+///
+/// ```compile_fail
+/// # fn forge(vault: &vault::Vault, signer: vault::SignerId, slot: types::Slot, object: types::Root) {
+/// vault.sign(slot, &[vault::Request { signer, slot, object }]);
+/// # }
+/// ```
+///
+/// The intended use compiles:
+///
+/// ```
+/// # fn sign(vault: &vault::Vault, signer: vault::SignerId, slot: types::Slot, object: types::Signable) {
+/// vault.sign(slot, &[vault::Request { signer, slot, object }]);
+/// # }
+/// ```
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The validator and its share.
     pub signer: SignerId,
+    /// The slot of the duty. It selects the fork version, unless the message names its own slot.
+    pub slot: Slot,
     /// The message to sign.
-    pub message: Message,
+    pub object: Signable,
 }
 
-impl Message {
-    /// Returns the slot of the message's duty.
-    #[must_use]
-    pub const fn slot(&self) -> Slot {
-        match self {
-            Self::Attestation(data) => data.slot,
-            Self::Block(header) => header.slot,
-            Self::Sync(slot, _) | Self::Object(slot, _) => *slot,
-        }
-    }
-
+impl Request {
     /// Computes the message's signing root on this chain.
     #[must_use]
     pub fn signing_root(&self, chain: &ChainRules) -> Root {
-        let epoch = chain.network.epoch_of(self.slot());
-        let (root, kind, epoch) = match self {
-            Self::Attestation(data) => (data.tree_hash_root(), BeaconDomainType::Attester, data.target.epoch),
-            Self::Block(header) => (header.tree_hash_root(), BeaconDomainType::Proposer, epoch),
-            Self::Sync(_, block) => (*block, BeaconDomainType::SyncCommittee, epoch),
-            Self::Object(slot, object) => return object.signing_root(*slot, chain),
-        };
-        signing::signing_root(root, chain.beacon.domain(kind, epoch))
+        self.object.signing_root(self.slot, chain)
     }
 
-    /// Returns the watermarks that a share has after it signs this message.
+    /// Returns the watermarks that the share has after it signs the message.
     #[must_use]
-    pub fn watermarks_after_signing(&self, watermarks: Watermarks) -> Watermarks {
-        match self {
-            Self::Attestation(data) => Watermarks {
-                source: watermarks.source.max(data.source.epoch),
-                target: watermarks.target.max(data.target.epoch),
-                ..watermarks
-            },
-            Self::Block(header) => Watermarks { slot: watermarks.slot.max(header.slot), ..watermarks },
-            Self::Sync(..) | Self::Object(..) => watermarks,
+    pub fn watermarks_after_signing(&self, mut watermarks: Watermarks) -> Watermarks {
+        if let Signable::Attestation(data) = &self.object {
+            watermarks.source = watermarks.source.max(data.source.epoch);
+            watermarks.target = watermarks.target.max(data.target.epoch);
+        } else if let Signable::Block(header) = &self.object {
+            watermarks.slot = watermarks.slot.max(header.slot);
         }
+        watermarks
     }
 
-    /// Returns `true` if this message is above the slashing protection watermarks, so that it may be signed
+    /// Returns `true` if the message is above the slashing protection watermarks, so that it may be signed
     /// for the first time.
     pub(crate) fn is_above_watermarks(&self, watermarks: &Watermarks) -> bool {
-        match self {
-            Self::Attestation(data) => {
-                rules::check_attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
-            }
-            Self::Block(header) => rules::check_block(watermarks, header.slot, false).is_ok(),
-            Self::Sync(..) | Self::Object(..) => true,
+        if let Signable::Attestation(data) = &self.object {
+            rules::check_attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
+        } else if let Signable::Block(header) = &self.object {
+            rules::check_block(watermarks, header.slot, false).is_ok()
+        } else {
+            true
         }
     }
 }
@@ -85,7 +67,7 @@ impl Message {
 /// usually sign the same message.
 pub struct SigningRootCache<'a> {
     chain: &'a ChainRules,
-    last: Option<(Message, Root)>,
+    last: Option<(Slot, Signable, Root)>,
 }
 
 impl<'a> SigningRootCache<'a> {
@@ -95,16 +77,16 @@ impl<'a> SigningRootCache<'a> {
         Self { chain, last: None }
     }
 
-    /// Returns the signing root of `message`. The root comes from the cache if the message equals the
-    /// previous one.
-    pub fn root_for(&mut self, message: &Message) -> Root {
-        if let Some((last, root)) = &self.last
-            && last == message
+    /// Returns the signing root of `object` in a duty of `slot`.
+    pub fn root_for(&mut self, slot: Slot, object: &Signable) -> Root {
+        if let Some((last_slot, last_object, root)) = &self.last
+            && *last_slot == slot
+            && last_object == object
         {
             return *root;
         }
-        let root = message.signing_root(self.chain);
-        self.last = Some((message.clone(), root));
+        let root = object.signing_root(slot, self.chain);
+        self.last = Some((slot, object.clone(), root));
         root
     }
 }

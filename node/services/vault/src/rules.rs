@@ -55,8 +55,8 @@ pub enum RuleViolation {
     },
 }
 
-/// Runs the EIP-3076 slashing check of an attestation against a key share's watermarks. `recorded` is `true`
-/// if the database already holds an attestation with the same signing root.
+/// Runs the EIP-3076 slashing check of an attestation against a key share's watermarks. `is_recorded` is
+/// `true` if the database already holds an attestation with the same signing root.
 ///
 /// # Errors
 /// The rule that the attestation violates.
@@ -64,12 +64,12 @@ pub fn check_attestation(
     watermarks: &Watermarks,
     source: Epoch,
     target: Epoch,
-    recorded: bool,
+    is_recorded: bool,
 ) -> Result<Safe, RuleViolation> {
     if source > target {
         return Err(RuleViolation::SourceAfterTarget { source_epoch: source, target });
     }
-    if recorded {
+    if is_recorded {
         return Ok(Safe::SameData);
     }
     if source < watermarks.source {
@@ -81,13 +81,13 @@ pub fn check_attestation(
     Ok(Safe::New)
 }
 
-/// Runs the EIP-3076 slashing check of a block against a key share's watermarks. `recorded` is `true` if the
-/// database already holds a block with the same signing root.
+/// Runs the EIP-3076 slashing check of a block against a key share's watermarks. `is_recorded` is `true` if
+/// the database already holds a block with the same signing root.
 ///
 /// # Errors
 /// The rule that the block violates. A new block for slot 0 is always refused.
-pub fn check_block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, RuleViolation> {
-    if recorded {
+pub fn check_block(watermarks: &Watermarks, slot: Slot, is_recorded: bool) -> Result<Safe, RuleViolation> {
+    if is_recorded {
         return Ok(Safe::SameData);
     }
     if slot <= watermarks.slot {
@@ -96,12 +96,30 @@ pub fn check_block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Resul
     Ok(Safe::New)
 }
 
-/// Returns `true` if two different attestations, each given as (source, target), are a double vote or a
-/// surround vote (`is_slashable_attestation_data` in consensus-specs).
+/// The source and target epoch of an attestation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct VoteEpochs {
+    source: Epoch,
+    target: Epoch,
+}
+
+impl VoteEpochs {
+    /// The epochs of an attestation from `source` to `target`.
+    #[must_use]
+    pub const fn new(source: Epoch, target: Epoch) -> Self {
+        Self { source, target }
+    }
+
+    fn surrounds(self, inner: Self) -> bool {
+        self.source < inner.source && inner.target < self.target
+    }
+}
+
+/// Returns `true` if two different attestations are a double vote or a surround vote
+/// (`is_slashable_attestation_data` in consensus-specs).
 #[must_use]
-pub fn is_slashable_pair(one: (Epoch, Epoch), other: (Epoch, Epoch)) -> bool {
-    let surrounds = |outer: (Epoch, Epoch), inner: (Epoch, Epoch)| outer.0 < inner.0 && inner.1 < outer.1;
-    one.1 == other.1 || surrounds(one, other) || surrounds(other, one)
+pub fn is_slashable_pair(one: VoteEpochs, other: VoteEpochs) -> bool {
+    one.target == other.target || one.surrounds(other) || other.surrounds(one)
 }
 
 #[cfg(test)]
@@ -147,27 +165,45 @@ mod tests {
         assert!(check_block(&Watermarks::default(), Slot(0), false).is_err());
     }
 
+    #[test]
+    fn double_and_surround_votes_are_slashable_in_either_order() {
+        let vote = |source, target| VoteEpochs::new(Epoch(source), Epoch(target));
+        for (other, is_slashable) in [
+            (vote(3, 6), true),
+            (vote(3, 5), true),
+            (vote(2, 5), false),
+            (vote(3, 7), false),
+            (vote(6, 7), false),
+        ] {
+            assert_eq!(is_slashable_pair(vote(2, 6), other), is_slashable, "{other:?}");
+            assert_eq!(is_slashable_pair(other, vote(2, 6)), is_slashable, "{other:?}");
+        }
+    }
+
     /// For any requests in any order, the granted attestations contain no slashable pair.
     #[test]
     fn granted_attestations_are_never_slashable() {
-        let votes: Vec<_> =
-            (0..4).flat_map(|source| (0..4).map(move |target| (Epoch(source), Epoch(target)))).collect();
+        let votes: Vec<_> = (0..4)
+            .flat_map(|source| (0..4).map(move |target| VoteEpochs::new(Epoch(source), Epoch(target))))
+            .collect();
         let mut granted_pairs = 0;
         for number in 0..votes.len().pow(4) {
             // The digits of the number in base 16 are four votes.
             let asked = (0..4).map(|place| votes[number >> (4 * place) & 15]);
             let mut watermarks = Watermarks::default();
-            let mut granted: Vec<(Epoch, Epoch)> = Vec::new();
+            let mut granted: Vec<VoteEpochs> = Vec::new();
             for vote in asked {
-                if check_attestation(&watermarks, vote.0, vote.1, granted.contains(&vote)) == Ok(Safe::New) {
+                if check_attestation(&watermarks, vote.source, vote.target, granted.contains(&vote))
+                    == Ok(Safe::New)
+                {
                     assert!(
                         !granted.iter().any(|earlier| is_slashable_pair(*earlier, vote)),
                         "{granted:?} {vote:?}"
                     );
                     granted_pairs += granted.len();
                     granted.push(vote);
-                    watermarks.source = watermarks.source.max(vote.0);
-                    watermarks.target = watermarks.target.max(vote.1);
+                    watermarks.source = watermarks.source.max(vote.source);
+                    watermarks.target = watermarks.target.max(vote.target);
                 }
             }
         }

@@ -15,8 +15,8 @@ use crate::floor::WatermarkFloor;
 use crate::group;
 use crate::history::{self, ChainClock, SlashingDbTxn, Watermarks};
 use crate::keys::{KeyRing, SecretShare};
-use crate::permit::{AttestationRequest, BlockRequest, Permit, SignerId};
-use crate::request::{Message, Request};
+use crate::permit::SignerId;
+use crate::request::Request;
 use crate::sign::{self, ShareSignature, SigningJob};
 use crate::vault::Vault;
 
@@ -194,25 +194,13 @@ impl Session {
     /// does not check that the owner requested a voluntary exit, because only the node reads the SSV
     /// contract.
     pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<ShareSignature, SignRefusal>> {
-        let mut attestations = Vec::new();
-        let mut blocks = Vec::new();
-        for &Request { signer, ref message } in requests {
-            match message {
-                Message::Attestation(data) => attestations.push(AttestationRequest { signer, data: *data }),
-                Message::Block(header) => blocks.push(BlockRequest { signer, header: *header }),
-                Message::Sync(..) | Message::Object(..) => {}
-            }
-        }
-        let mut attestations = self.vault.permit_attestations(now, &attestations).into_iter();
-        let mut blocks = self.vault.permit_blocks(now, &blocks).into_iter();
-        let permitted = |permit: Option<Result<Permit, SignRefusal>>| {
-            Ok(permit.ok_or(SignRefusal::NoRecord)??.signing_root())
-        };
-        let job = |&Request { signer, ref message }: &Request| {
-            let root = match message {
-                Message::Attestation(_) => permitted(attestations.next()),
-                Message::Block(_) => permitted(blocks.next()),
-                Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain_rules())),
+        let mut permits = self.vault.permit_slashable(now, requests).into_iter();
+        let job = |request: &Request| {
+            let signer = request.signer;
+            let root = if request.object.is_slashable() {
+                permits.next().unwrap_or(Err(SignRefusal::NoRecord)).map(|permit| permit.signing_root())
+            } else {
+                Ok(request.signing_root(self.chain_rules()))
             };
             let secret = root.and_then(|_| self.vault.keys.secret_key(&signer));
             SigningJob { signer, root: root.unwrap_or_default(), secret }

@@ -1,5 +1,5 @@
-//! Runs the slashing checks, signs, and records the start of consensus. [`crate::arming`] loads the key
-//! shares.
+//! Grants permits, and records the start of consensus. [`crate::arming`] loads the key shares, and
+//! [`crate::sign`] signs.
 //!
 //! Calls block on disk writes or BLS signing, so callers must run them outside the async executor.
 
@@ -10,7 +10,7 @@ use crypto::bls::FastArithmetic;
 use parking_lot::RwLock;
 use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
-use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
+use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Signable, Slot};
 
 use crate::brake::SlashingPauses;
 use crate::error::{HistoryError, Result, SignRefusal};
@@ -20,12 +20,11 @@ use crate::history::{
     decode_last_slot, read_rows, stored_slot,
 };
 use crate::keys::KeyRing;
-use crate::object::{NonSlashable, NonSlashableRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, SignerId};
 use crate::remote::RemoteSigning;
-use crate::request::{Message, Request, SigningRootCache};
+use crate::request::{Request, SigningRootCache};
 use crate::rules::{RuleViolation, Safe};
-use crate::sign::{self, ShareSignature, SigningJob};
+use crate::sign::{self, ShareSignature};
 use crate::stopwatch::{SigningIo, SigningIoTimer};
 use crate::watch::Watches;
 
@@ -143,7 +142,7 @@ impl Vault {
             let source = data.source.epoch;
             let target = data.target.epoch;
             self.keys.floors.check_min_source(&request.signer.share, source)?;
-            let root = roots.root_for(&Message::Attestation(*data));
+            let root = roots.root_for(data.slot, &Signable::Attestation(*data));
             let message = AttestationRecord { source, target, root };
             Ok(PrecheckedRequest { signer: request.signer, message })
         });
@@ -154,9 +153,11 @@ impl Vault {
                 Ok((verdict, asked.message.root))
             })
         };
-        let typed = requests
-            .iter()
-            .map(|one| Request { signer: one.signer, message: Message::Attestation(one.data) });
+        let typed = requests.iter().map(|one| Request {
+            signer: one.signer,
+            slot: one.data.slot,
+            object: Signable::Attestation(one.data),
+        });
         self.check_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
@@ -174,14 +175,17 @@ impl Vault {
         let checked: Vec<_> = checked.collect();
         let record = || {
             self.grant_permits(&checked, |tables, asked| {
-                let root = Message::Block(asked.message).signing_root(&self.chain);
+                let root = Signable::Block(asked.message).signing_root(asked.message.slot, &self.chain);
                 let verdict =
                     tables.check_and_record_block(&asked.signer.share, asked.message.slot, &root)?;
                 Ok((verdict, root))
             })
         };
-        let typed =
-            requests.iter().map(|one| Request { signer: one.signer, message: Message::Block(one.header) });
+        let typed = requests.iter().map(|one| Request {
+            signer: one.signer,
+            slot: one.header.slot,
+            object: Signable::Block(one.header),
+        });
         self.check_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
@@ -199,53 +203,6 @@ impl Vault {
         }
         let job = |permit: Permit| self.signing_job(permit.signer(), permit.signing_root());
         sign::sign_jobs(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
-    }
-
-    /// Signs the sync committee messages for one slot and head block, in the order of `signers`. They are not
-    /// slashable, so they need no slashing check. A share that a database failure has disabled is still
-    /// refused.
-    pub fn sign_sync_messages(
-        &self,
-        slot: Slot,
-        beacon_block_root: Root,
-        signers: &[SignerId],
-    ) -> Vec<Result<ShareSignature, SignRefusal>> {
-        let message = Message::Sync(slot, beacon_block_root);
-        if let Some(remote) = self.remote.as_deref() {
-            let typed = signers.iter().map(|&signer| Request { signer, message: message.clone() });
-            return self.sign_remotely(remote, &typed.collect::<Vec<_>>());
-        }
-        let root = message.signing_root(&self.chain);
-        let jobs: Vec<SigningJob> = signers.iter().map(|signer| self.signing_job(*signer, root)).collect();
-        sign::sign_jobs(&jobs, self.fast)
-    }
-
-    /// Signs non-slashable messages, such as RANDAO reveals and aggregates, in the order
-    /// of the requests. Refuses a key share that a failed database write has disabled, and a voluntary exit
-    /// that the validator's owner did not request ([`Vault::put_exit`]).
-    pub fn sign_non_slashable(
-        &self,
-        requests: &[NonSlashableRequest],
-    ) -> Vec<Result<ShareSignature, SignRefusal>> {
-        if let Some(remote) = self.remote.as_deref() {
-            let typed = |one: &NonSlashableRequest| Request {
-                signer: one.signer,
-                message: Message::Object(one.slot, one.object.clone()),
-            };
-            return self.sign_remotely(remote, &requests.iter().map(typed).collect::<Vec<_>>());
-        }
-        let job = |request: &NonSlashableRequest| {
-            let mut job =
-                self.signing_job(request.signer, request.object.signing_root(request.slot, &self.chain));
-            if let NonSlashable::Exit(exit) = &request.object
-                && job.secret.is_ok()
-                && let Err(refused) = self.check_exit_requested(&request.signer, exit)
-            {
-                job.secret = Err(refused);
-            }
-            job
-        };
-        sign::sign_jobs(&requests.iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
     /// Records, in one transaction, that this node starts consensus at `slot` for each committee and role.
@@ -452,12 +409,6 @@ impl Vault {
         self.keys.disable_shares(shares.clone());
         tracing::error!(%error, shares = shares.count(), "slashing protection database failure: these shares cannot sign until it is writable again");
         refuse_all(checked, SignRefusal::Stopped)
-    }
-
-    /// Builds a signing job for `root`. It holds the key share's secret key, or the reason why the share may
-    /// not sign.
-    fn signing_job(&self, signer: SignerId, root: Root) -> SigningJob {
-        SigningJob { signer, root, secret: self.keys.secret_key(&signer) }
     }
 }
 

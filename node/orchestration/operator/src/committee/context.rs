@@ -32,6 +32,7 @@ use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::monitor::state::MonitorState;
 use crate::pool::{CryptoPool, Priority};
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::identity::OperatorIdentity;
 use crate::safety::used_slots::SentSlots;
@@ -84,7 +85,8 @@ pub(crate) struct Context {
     pub statuses: ValidatorStatuses,
     pub proposals: ProposalConfig,
     pub skips_silent_leaders: bool,
-    pub guards: Arc<MonitorState>,
+    pub monitors: Arc<MonitorState>,
+    pub doppelganger: DoppelgangerHandle,
     pub freshness: RegistryFreshness,
     /// The Tokio runtime on which committee tasks are spawned. A message may start a task from a crypto pool
     /// thread, which is outside any runtime.
@@ -110,7 +112,7 @@ impl Context {
     /// Returns the milliseconds since the start of `slot`, corrected by the measured offset between our clock
     /// and the beacon nodes' clocks.
     pub(crate) fn millis_into_slot(&self, slot: Slot) -> u64 {
-        let ahead = self.guards.clock_state().min_clock_lead_ms();
+        let ahead = self.monitors.clock_state().min_clock_lead_ms();
         unix_millis()
             .saturating_add_signed(ahead.saturating_neg())
             .saturating_sub(self.clock.slot_start_ms(slot))

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use beacon::{BeaconError, Call};
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage, Submission, VersionedAggregate};
+use duty::runner::{SignedDutyMessage, Submission};
 use duty::{Input, SubmitError};
 use types::beacon::SignedVoluntaryExit;
 use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
-use types::{BeaconRole, Slot};
+use types::{BeaconRole, Signable, Slot, VersionedAggregate};
 
 use crate::batching::submissions::Refused;
 use crate::committee::resubmit::submit_within_slot;
@@ -35,7 +35,7 @@ impl EffectExecutor {
             Submission::Block { id, .. } | Submission::Envelope { id, .. } => note_start(id),
             Submission::Objects(objects) => objects.iter().for_each(|object| note_start(&object.id)),
         }
-        self.context.guards.watch.record_block(&submission, self.context.clock.epoch_of(id.slot));
+        self.context.doppelganger.record_block(&submission, self.context.clock.epoch_of(id.slot));
         match submission {
             Submission::Block { id, proposal, decided } => {
                 run.payload_sender = Some(self.publish_block(run, id, proposal, decided));
@@ -123,6 +123,8 @@ async fn submit_objects(
             | Signable::SlotSelection(_)
             | Signable::SyncSelection(_)
             | Signable::Envelope(_) => {}
+            // The committee duty submits these.
+            Signable::Attestation(_) | Signable::SyncMessage(_) => {}
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {

@@ -17,7 +17,7 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 /// verified.
 pub(super) fn record_future_slot_sender(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verify_future_slot_message(context, data) {
-        context.guards.quorums.record_future_slot(committee, operator, slot);
+        context.monitors.quorums.record_future_slot(committee, operator, slot);
     }
 }
 
@@ -37,7 +37,7 @@ fn verify_future_slot_message(context: &Context, data: &[u8]) -> Option<(Committ
     }
     let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
     let is_evidence =
-        context.guards.quorums.is_new_future_slot(committee.id, *signer, slot, context.clock.slot())
+        context.monitors.quorums.is_new_future_slot(committee.id, *signer, slot, context.clock.slot())
             && committee.keys.verify(*signer, &signed.signed_digest(), signature);
     is_evidence.then_some((committee.id, *signer, slot))
 }

@@ -53,7 +53,7 @@ impl CpuLag {
 
 /// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
 pub(crate) async fn monitor_cpu_lag(
-    guards: Arc<MonitorState>,
+    monitors: Arc<MonitorState>,
     pool: CryptoPool,
     journal: JournalWriter,
     times: Timetable,
@@ -70,7 +70,7 @@ pub(crate) async fn monitor_cpu_lag(
         samples.push_front(whole_millis(start.elapsed().saturating_sub(pause)));
         let lag = CpuLag::from_samples(&samples, times);
         journal.set_throttled(lag.is_strained);
-        match (guards.set_cpu_lag(lag).is_starved, lag.readiness_problem()) {
+        match (monitors.set_cpu_lag(lag).is_starved, lag.readiness_problem()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
             (true, None) => tracing::info!(lag_millis = lag.millis, "this machine is no longer overloaded"),
             (true, Some(_)) | (false, None) => {}

@@ -4,8 +4,8 @@
 //! * the state of our validators ([`crate::state::condition`]) and committees
 //!   ([`crate::monitor::committee_watch`]).
 //!
-//! [`MonitorState`] holds their results, and what duties report, such as operators that sign different builder
-//! registrations ([`crate::monitor::registration_mismatch`]).
+//! [`MonitorState`] holds their results, and what duties report, such as operators that sign different
+//! builder registrations ([`crate::monitor::registration_mismatch`]).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -26,18 +26,15 @@ use crate::monitor::recipients::FeeRecipientHistory;
 use crate::monitor::registration_mismatch::{FieldDiffSearch, RegistrationMismatches};
 use crate::monitor::results::OutcomeTracker;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
-use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::state::condition::{self, ConditionTracker};
 use crate::state::directory::{OwnValidator, RegistrySnapshot};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// The shared state of the safety checks and health monitors: doppelganger protection, clock offset, CPU lag,
-/// committee health and recent duty outcomes.
+/// What the monitors have found: clock offset, CPU lag, committee health and recent duty outcomes.
 #[derive(Default)]
 pub(crate) struct MonitorState {
-    pub watch: DoppelgangerHandle,
     pub disagreements: RegistrationMismatches,
     pub recipients: FeeRecipientHistory,
     pub heads: RecentHeads,
@@ -51,10 +48,6 @@ pub(crate) struct MonitorState {
 }
 
 impl MonitorState {
-    pub(crate) fn new(watch: DoppelgangerHandle) -> Self {
-        Self { watch, ..Self::default() }
-    }
-
     /// Returns the last measured offset of our clock from the beacon nodes' clocks.
     pub(crate) fn clock_state(&self) -> ClockState {
         **self.clock.load()
@@ -160,7 +153,7 @@ pub(crate) struct SlotMonitors {
     pub beacon: BeaconNodes,
     pub statuses: ValidatorStatuses,
     pub directory: Arc<ArcSwap<RegistrySnapshot>>,
-    pub guards: Arc<MonitorState>,
+    pub state: Arc<MonitorState>,
     pub freshness: RegistryFreshness,
     pub ledger: Arc<Ledger>,
     /// Returns the shares that were stopped by a failed write to the slashing protection database.
@@ -174,7 +167,7 @@ impl SlotMonitors {
         loop {
             self.check_clock();
             was_too_old = self.check_registry(was_too_old);
-            self.guards.recipients.update(
+            self.state.recipients.update(
                 &self.directory.load(),
                 &self.freshness.pending_fee_recipients(),
                 self.clock.slot(),
@@ -189,9 +182,9 @@ impl SlotMonitors {
     /// Updates our clock's offset from the beacon nodes, and logs when the alarm is raised or cleared.
     fn check_clock(&self) {
         let offsets: Vec<_> = self.beacon.status().nodes.iter().filter_map(|node| node.clock).collect();
-        let before = self.guards.clock_state();
+        let before = self.state.clock_state();
         let state = before.with_measurements(&offsets);
-        self.guards.clock.store(Arc::new(state));
+        self.state.clock.store(Arc::new(state));
         match before.alarm_change(state) {
             Some(AlarmChange::Raised) => {
                 state.excessive_offset().iter().for_each(|offset| tracing::error!("{offset}"));
@@ -223,7 +216,7 @@ impl SlotMonitors {
     fn update_validator_statuses(&self) {
         let directory = self.directory.load();
         let now = condition::own_validator_conditions(&directory, &self.statuses, &(self.stopped)());
-        self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
+        self.state.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
     /// Updates the health of each of our committees.
@@ -232,10 +225,10 @@ impl SlotMonitors {
             rules: &self.clock.rules().network,
             directory: &self.directory.load(),
             statuses: &self.statuses,
-            quorums: &self.guards.quorums,
+            quorums: &self.state.quorums,
             ledger: &self.ledger,
         };
-        self.guards.committees.update_health(sources, self.clock.slot());
+        self.state.committees.update_health(sources, self.clock.slot());
     }
 }
 

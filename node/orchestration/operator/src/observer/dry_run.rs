@@ -10,7 +10,7 @@ mod collector;
 mod requests;
 mod tally;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -21,10 +21,10 @@ use futures::stream::FuturesUnordered;
 use journal::DutyRole;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, watch};
-use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Thresholds, ValidatorIndex};
+use types::{CommitteeId, Epoch, OperatorId, RunnerRole, Slot, Thresholds, ValidatorIndex};
 use validation::Candidate;
 
-use self::checks::Watermarks;
+use self::checks::SimulatedHistory;
 use self::collector::{Decision, DecisionCollector};
 use self::requests::{AggregateRequest, OwnBeaconVote};
 pub use self::tally::{BeaconQuery, DryRunResults, FailureStats, Outcome, ResponseStats};
@@ -32,6 +32,8 @@ use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::overview::Overview;
+use crate::safety::doppelganger::DoppelgangerHandle;
+use crate::safety::signing_guards::SigningGuards;
 use crate::schedule::plan::{self, DutyPlan, PlanInputs};
 use crate::state::directory::RegistrySnapshot;
 use crate::state::heads::SeenHead;
@@ -99,9 +101,9 @@ pub(super) struct DryRunTask {
     beacon: BeaconNodes,
     attestation_data: AttestationDataCache,
     heads: watch::Receiver<Option<SeenHead>>,
-    /// The slashing protection watermarks that each validator would have by now if the dry run signed.
-    /// Removed validators are pruned in every slot.
-    watermarks: Mutex<HashMap<PublicKeyBytes, Watermarks>>,
+    /// The node's guards, on the history that each validator would have by now if the dry run signed. Removed
+    /// validators are pruned from it in every slot.
+    guards: SigningGuards<SimulatedHistory>,
 }
 
 /// The planned duties and fetched data of one slot of a dry run.
@@ -122,7 +124,15 @@ impl DryRunTask {
         heads: watch::Receiver<Option<SeenHead>>,
     ) -> Self {
         let attestation_data = AttestationDataCache::new(beacon.clone(), Arc::clone(&node.clock));
-        Self { run, node, beacon, attestation_data, heads, watermarks: Mutex::default() }
+        let guards = SigningGuards::new(
+            Arc::clone(&node.clock),
+            beacon.clone(),
+            Arc::default(),
+            Arc::clone(&node.directory),
+            node.freshness.clone(),
+            DoppelgangerHandle::default(),
+        );
+        Self { run, node, beacon, attestation_data, heads, guards }
     }
 
     /// Simulates the operator's duties slot by slot, forever. No slot is simulated twice, even if the clock
@@ -177,7 +187,7 @@ impl DryRunTask {
     /// Determines the duties that each of the operator's committees has in `slot`.
     fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
-        self.watermarks.lock().retain(|key, _| directory.own_validator(key).is_some());
+        self.guards.history.lock().retain(|key, _| directory.own_validator(key).is_some());
         let known = PlanInputs {
             rules: node.clock.rules(),
             directory: &directory,

@@ -38,7 +38,7 @@ impl MessageHandler for GossipHandler {
 
     /// Validates a gossip message and, if it is for an observed duty, records its signers and arrival time.
     fn handle(&self, message: InboundMessage) {
-        let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
+        let Overview { clock, directory, duty_cache, verdicts, monitors, ledger, .. } = &*self.node;
         let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
         let accepted = verdicts.validate_and_report(
             &self.network,
@@ -58,7 +58,7 @@ impl MessageHandler for GossipHandler {
         // Record the signer as online in the message's slot, but cap that at the next slot. Proposer
         // preferences are for a slot far in the future, and do not show that their signer will be online
         // then.
-        guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
+        monitors.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into_slot(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
             dry_run.on_message(&candidate, &directory.load(), micros);

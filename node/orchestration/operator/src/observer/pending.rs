@@ -121,9 +121,10 @@ impl PendingDuties {
             may_attest: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
             may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
-        for (committee, plan) in plan::plan_slot(&known, slot) {
+        for (committee, mut plan) in plan::plan_slot(&known, slot) {
+            plan.remove_followed();
             if !plan.committee_duties.is_empty() {
-                node.guards.quorums.record_duty(committee, slot);
+                node.monitors.quorums.record_duty(committee, slot);
             }
             let blocks =
                 plan.proposals.into_iter().filter(|duty| is_past_waiting_period(duty.public_key, epoch));
@@ -156,7 +157,7 @@ impl PendingDuties {
                 && record.role != DutyRole::Proposer
                 && slot.saturating_add(UNDECIDED_AFTER_SLOTS) == now
             {
-                self.node.guards.quorums.record_no_decision(record.committee_id, slot);
+                self.node.monitors.quorums.record_no_decision(record.committee_id, slot);
             }
             let Some(end) = outcome::infer_outcome(&record, now, slots_per_epoch) else { continue };
             ledger.update_record(slot, (validator, role), |kept| {

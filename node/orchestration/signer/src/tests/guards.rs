@@ -12,7 +12,7 @@ use types::{
 };
 use vault::{RemoteSigning, Request, Watermarks};
 
-use super::signing::{EXIT, SLOT};
+use super::signing::{SLOT, exit};
 use super::*;
 use crate::SignerError;
 use crate::wire::{Ciphertext, Load, MAX_FRAME, ShareToLoad, SignRequest, WireRequest, WireResponse, batch};
@@ -252,7 +252,7 @@ fn a_share_that_was_loaded_for_a_wrong_validator_still_signs_for_its_own() {
     misplaced.signer.validator = share(9).validator;
     wrong.hold(misplaced, Watermarks::default());
     wrong.maintain();
-    sign(&node(&signer.client(), 1), Message::Sync(SLOT, Root::ZERO)).unwrap();
+    sign(&node(&signer.client(), 1), request(SLOT, Signable::SyncMessage(Root::ZERO))).unwrap();
 }
 
 #[test]
@@ -260,8 +260,7 @@ fn exits_can_be_refused() {
     let signer = Running::over_tls(service(in_memory(), 1).without_exits());
     let client = signer.client();
     node(&client, 1);
-    let requests =
-        [EXIT, Message::Sync(SLOT, Root::ZERO)].map(|message| Request { signer: share(1).signer(), message });
+    let requests = [exit(), request(SLOT, Signable::SyncMessage(Root::ZERO))];
     assert!(matches!(client.sign(&requests)()[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
 }
 
@@ -285,9 +284,7 @@ fn a_damaged_question_gets_an_answer() {
     let signer = Running::start(dir.path());
     node(&signer.client(), 1);
     let mut connection = signer.target.open(&chain()).unwrap();
-    let question = |message| {
-        WireRequest::Sign(batch([SignRequest::of(&Request { signer: share(1).signer(), message })]))
-    };
+    let question = |request: Request| WireRequest::Sign(batch([SignRequest::of(&request)]));
     let questions = signing::messages_before_gloas().chain(signing::messages_of_gloas()).map(question);
     for bytes in questions
         .chain([WireRequest::Chain(crate::wire::Chain::of(&chain().beacon))])

@@ -21,12 +21,12 @@ use tokio::runtime::{Builder, Runtime};
 use tokio_util::sync::CancellationToken;
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{
-    ChainRules, Checkpoint, CommitteeIndex, Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Root, Slot,
-    ValidatorIndex,
+    ChainRules, Checkpoint, CommitteeIndex, Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Root, Signable,
+    Slot, ValidatorIndex,
 };
 use vault::{
-    AttestationRequest, BlockRequest, EncryptedShare, LoadReason, MAX_SERVED_SHARES, Message,
-    NonSlashableRequest, SecretShare, ShareSignature, SignRefusal, SignerVault, Vault, WatermarkFloor,
+    AttestationRequest, EncryptedShare, LoadReason, MAX_SERVED_SHARES, Request, SecretShare, ShareSignature,
+    SignRefusal, SignerVault, Vault, WatermarkFloor,
 };
 
 use crate::{Client, Endpoint, Listener, RemoteSigner, Service, Target, Tls};
@@ -89,36 +89,31 @@ fn data(source: u64, target: u64, head: u8) -> AttestationData {
     }
 }
 
-fn vote(source: u64, target: u64, head: u8) -> Message {
-    Message::Attestation(data(source, target, head))
+/// A request to share 1.
+fn request(slot: Slot, object: Signable) -> Request {
+    Request { signer: share(1).signer(), slot, object }
 }
 
-fn block(slot: u64, body: u8) -> Message {
+fn vote(source: u64, target: u64, head: u8) -> Request {
+    let data = data(source, target, head);
+    request(data.slot, Signable::Attestation(data))
+}
+
+fn block(slot: u64, body: u8) -> Request {
     let root = Root::repeat_byte(body);
-    Message::Block(BeaconBlockHeader {
+    let header = BeaconBlockHeader {
         slot: Slot(slot),
         proposer_index: ValidatorIndex(1),
         parent_root: root,
         state_root: root,
         body_root: root,
-    })
+    };
+    request(header.slot, Signable::Block(header))
 }
 
-/// Has share 1 sign, by the calls that the operator makes. The node's own clock forbids nothing.
-fn sign(vault: &Vault, message: Message) -> Result<ShareSignature, SignRefusal> {
-    let (signer, now) = (share(1).signer(), Slot(u64::MAX));
-    let mut signed = match message {
-        Message::Attestation(data) => vault.sign_permitted(vec![
-            vault.permit_attestations(now, &[AttestationRequest { signer, data }]).remove(0)?,
-        ]),
-        Message::Block(header) => vault
-            .sign_permitted(vec![vault.permit_blocks(now, &[BlockRequest { signer, header }]).remove(0)?]),
-        Message::Sync(slot, root) => vault.sign_sync_messages(slot, root, &[signer]),
-        Message::Object(slot, object) => {
-            vault.sign_non_slashable(&[NonSlashableRequest { signer, slot, object }])
-        }
-    };
-    signed.remove(0)
+/// Signs by the call that the operator makes. The node's own clock forbids nothing.
+fn sign(vault: &Vault, request: Request) -> Result<ShareSignature, SignRefusal> {
+    vault.sign(Slot(u64::MAX), &[request]).remove(0)
 }
 
 fn in_memory() -> HistoryDb {

@@ -8,17 +8,17 @@ use types::beacon::VoluntaryExit;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::preset::ByPreset;
-use types::{ByteList, SignatureBytes};
+use types::{ByteList, SignatureBytes, VersionedAggregate};
+use vault::PendingExit;
 use vault::group::{FencedWriter, Position, ReplicatedRow};
-use vault::{NonSlashable, PendingExit};
 
 use super::*;
 
 pub(super) const SLOT: Slot = Slot(640);
-pub(super) const EXIT: Message = Message::Object(
-    SLOT,
-    NonSlashable::Exit(VoluntaryExit { epoch: Epoch(20), validator_index: ValidatorIndex(1) }),
-);
+
+pub(super) fn exit() -> Request {
+    request(SLOT, Signable::Exit(VoluntaryExit { epoch: Epoch(20), validator_index: ValidatorIndex(1) }))
+}
 
 pub(super) fn request_exit(vault: &Vault) {
     vault.put_exit(PendingExit { slot: SLOT, validator: share(1).validator }).unwrap();
@@ -41,60 +41,66 @@ fn aggregate<T: serde::de::DeserializeOwned>(has_committees: bool) -> T {
     .unwrap()
 }
 
-pub(super) fn messages_before_gloas() -> impl Iterator<Item = Message> {
+pub(super) fn messages_before_gloas() -> impl Iterator<Item = Request> {
     let objects = [
-        NonSlashable::Randao(Epoch(20)),
-        NonSlashable::SlotSelection(SLOT),
-        NonSlashable::SyncSelection(ones()),
-        NonSlashable::AggregateElectra(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        NonSlashable::Contribution(Box::new(ByPreset::Mainnet(ones()))),
-        NonSlashable::Registration(ones()),
+        Signable::Randao(Epoch(20)),
+        Signable::SlotSelection(SLOT),
+        Signable::SyncSelection(ones()),
+        Signable::Aggregate(VersionedAggregate::Electra(Box::new(ByPreset::Mainnet(aggregate(true))))),
+        Signable::Contribution(Box::new(ByPreset::Mainnet(ones()))),
+        Signable::Registration(ones()),
     ];
-    let in_deneb = Message::Object(Slot(128), NonSlashable::Aggregate(aggregate(false)));
-    let others = [vote(19, 20, 1), block(640, 1), Message::Sync(SLOT, Root::repeat_byte(5)), EXIT, in_deneb];
-    objects.into_iter().map(|object| Message::Object(SLOT, object)).chain(others)
+    let in_deneb = request(Slot(128), Signable::Aggregate(VersionedAggregate::Phase0(aggregate(false))));
+    let others = [
+        vote(19, 20, 1),
+        block(640, 1),
+        request(SLOT, Signable::SyncMessage(Root::repeat_byte(5))),
+        exit(),
+        in_deneb,
+    ];
+    objects.into_iter().map(|object| request(SLOT, object)).chain(others)
 }
 
-pub(super) fn messages_of_gloas() -> impl Iterator<Item = Message> {
+pub(super) fn messages_of_gloas() -> impl Iterator<Item = Request> {
     [
-        NonSlashable::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        NonSlashable::Envelope(ones()),
-        NonSlashable::PayloadAttestation(ones()),
-        NonSlashable::Preferences(ones()),
-        NonSlashable::RequestAuth(BuilderRequestAuth {
+        Signable::Aggregate(VersionedAggregate::Gloas(Box::new(ByPreset::Mainnet(aggregate(true))))),
+        Signable::Envelope(ones()),
+        Signable::PayloadAttestation(ones()),
+        Signable::Preferences(ones()),
+        Signable::RequestAuth(BuilderRequestAuth {
             data: ByteList::new(b"builder".to_vec()).unwrap(),
             slot: SLOT,
         }),
     ]
     .into_iter()
-    .map(|object| Message::Object(SLOT, object))
+    .map(|object| request(SLOT, object))
 }
 
 /// Every kind of message on a chain whose Gloas begins in epoch 21, with what is signed for it in the epoch
 /// before.
-pub(super) fn messages_through_gloas() -> impl Iterator<Item = Message> {
+pub(super) fn messages_through_gloas() -> impl Iterator<Item = Request> {
     let slot = Slot(672);
     let objects = |duty| {
         [
-            NonSlashable::Preferences(ProposerPreferences { proposal_slot: slot, ..ones() }),
-            NonSlashable::RequestAuth(BuilderRequestAuth {
+            Signable::Preferences(ProposerPreferences { proposal_slot: slot, ..ones() }),
+            Signable::RequestAuth(BuilderRequestAuth {
                 data: ByteList::new(b"builder".to_vec()).unwrap(),
                 slot,
             }),
         ]
-        .map(|object| Message::Object(duty, object))
+        .map(|object| request(duty, object))
     };
     let after = [
-        NonSlashable::Randao(Epoch(21)),
-        NonSlashable::SlotSelection(slot),
-        NonSlashable::AggregateGloas(Box::new(ByPreset::Mainnet(aggregate(true)))),
-        NonSlashable::PayloadAttestation(PayloadAttestationData { slot, ..ones() }),
+        Signable::Randao(Epoch(21)),
+        Signable::SlotSelection(slot),
+        Signable::Aggregate(VersionedAggregate::Gloas(Box::new(ByPreset::Mainnet(aggregate(true))))),
+        Signable::PayloadAttestation(PayloadAttestationData { slot, ..ones() }),
     ];
     messages_before_gloas()
         .chain(objects(SLOT))
         .chain(objects(slot))
-        .chain(after.map(|object| Message::Object(slot, object)))
-        .chain([vote(20, 21, 1), block(672, 1), Message::Sync(slot, Root::repeat_byte(5))])
+        .chain(after.map(|object| request(slot, object)))
+        .chain([vote(20, 21, 1), block(672, 1), request(slot, Signable::SyncMessage(Root::repeat_byte(5)))])
 }
 
 pub(super) fn chain_with_gloas() -> Arc<ChainRules> {
@@ -106,7 +112,7 @@ fn every_kind_of_message_gets_the_signature_of_a_local_share() {
     let dir = old_dir(1);
     let signer = Running::over_tls(service(HistoryDb::open(dir.path()).unwrap(), 1));
     let (remote, local) = (node(&signer.client(), 1), local(in_memory(), 1));
-    assert_eq!(sign(&remote, EXIT), Err(SignRefusal::NotRequested));
+    assert_eq!(sign(&remote, exit()), Err(SignRefusal::NotRequested));
     request_exit(&remote);
     request_exit(&local);
     for message in messages_before_gloas().chain(messages_of_gloas()) {
@@ -207,7 +213,7 @@ fn a_share_that_one_node_releases_still_signs_for_another() {
     let (one, other) = (node(&client, 1), node(&signer.client(), 1));
     one.unload_shares(&[share(1).signer()]).unwrap();
     client.maintain();
-    let request = vault::Request { signer: share(1).signer(), message: vote(19, 20, 1) };
+    let request = vote(19, 20, 1);
     assert_eq!(vault::RemoteSigning::sign(&*client, &[request])(), [Err(SignRefusal::SignerRefused)]);
     sign(&other, vote(19, 20, 1)).unwrap();
 }

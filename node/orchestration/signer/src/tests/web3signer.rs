@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use types::beacon::gloas::{attestation, payload_attestation, preferences};
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType as Domain, Mainnet, TreeHash, beacon};
-use vault::{NonSlashable, RemoteSigning, Request};
+use vault::RemoteSigning;
 
 use super::signing::{SLOT, chain_with_gloas, messages_through_gloas, ones, request_exit};
 use super::*;
@@ -175,11 +175,6 @@ fn client(runtime: &Runtime, url: &str, chain: Arc<ChainRules>) -> Arc<Web3Signe
     Arc::new(Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone()))
 }
 
-fn requests(messages: impl IntoIterator<Item = Message>) -> Vec<Request> {
-    let signer = share(1).signer();
-    messages.into_iter().map(|message| Request { signer, message }).collect()
-}
-
 #[test]
 fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     let runtime = runtime();
@@ -192,8 +187,7 @@ fn everything_but_an_envelope_gets_the_signature_of_a_local_share() {
     for message in messages_through_gloas() {
         assert_eq!(sign(&remote, message.clone()), Ok(sign(&local, message.clone()).unwrap()), "{message:?}");
     }
-    let answers =
-        signer.sign(&requests([Message::Object(SLOT, NonSlashable::Envelope(ones())), block(673, 1)]))();
+    let answers = signer.sign(&[request(SLOT, Signable::Envelope(ones())), block(673, 1)])();
     assert!(matches!(answers[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
     let status = signer.status();
     assert_eq!((status.warning, status.refused), (None, 0), "no alert may fire for an envelope");
@@ -215,8 +209,8 @@ fn one_that_lacks_gloas_is_named_before_the_fork_and_signs_the_rest() {
         node(&signer, 1);
         let warning = signer.status().warning.unwrap();
         assert!(warning.contains("from epoch 21 on") && warning.contains(cause), "{warning}");
-        let payload = Message::Object(SLOT, NonSlashable::PayloadAttestation(ones()));
-        let answers = signer.sign(&requests([payload, vote(20, 21, 1)]))();
+        let payload = request(SLOT, Signable::PayloadAttestation(ones()));
+        let answers = signer.sign(&[payload, vote(20, 21, 1)])();
         assert!(matches!(answers[..], [Err(SignRefusal::SignerRefused), Ok(_)]));
         // It is upgraded.
         for to_all in [Some(403), None] {
@@ -245,7 +239,7 @@ fn only_a_failure_that_may_pass_is_repeated_and_none_costs_another_request() {
         (vec![204], false),
     ] {
         held.lock().unwrap().failures = failures.clone().into();
-        let votes = requests([vote(19, 20, 1)]);
+        let votes = [vote(19, 20, 1)];
         assert_eq!(signer.sign(&votes)()[0].is_ok(), is_signed, "{failures:?}");
         assert!(held.lock().unwrap().failures.is_empty() && signer.sign(&votes)()[0].is_ok(), "{failures:?}");
     }
@@ -259,18 +253,16 @@ fn the_votes_of_3000_validators_pass_while_all_other_requests_hang() {
     held.lock().unwrap().stalled = Some(0);
     let stalled = || held.lock().unwrap().stalled.unwrap();
     std::thread::scope(|scope| {
-        for (object, count) in
-            [(NonSlashable::Registration(ones()), 750), (NonSlashable::SlotSelection(SLOT), 24)]
-        {
+        for (object, count) in [(Signable::Registration(ones()), 750), (Signable::SlotSelection(SLOT), 24)] {
             for _ in 0..4 {
-                let (signer, all) = (&signer, requests(vec![Message::Object(SLOT, object.clone()); count]));
+                let (signer, all) = (&signer, vec![request(SLOT, object.clone()); count]);
                 scope.spawn(move || signer.sign(&all)());
             }
         }
         while stalled() < lanes::IN_SLOT + lanes::AHEAD {
             std::thread::sleep(Duration::from_millis(1));
         }
-        let votes = signer.sign(&requests(vec![vote(19, 20, 1); 3_000_usize.div_ceil(32)]))();
+        let votes = signer.sign(&vec![vote(19, 20, 1); 3_000_usize.div_ceil(32)])();
         let others = stalled();
         signer.close();
         assert!(votes.iter().all(Result::is_ok));
@@ -289,8 +281,7 @@ fn requests_do_not_pile_up_before_one_that_is_up_and_signs_nothing() {
     // A slot has room for ten turns of these requests.
     let api = Web3Api::new(&url.parse().unwrap(), None, Duration::from_millis(100)).unwrap();
     let signer = Web3Signer::new(api, Arc::clone(&KEY), chain, runtime.handle().clone());
-    let proofs =
-        requests(vec![Message::Object(SLOT, NonSlashable::SlotSelection(SLOT)); 40 * lanes::IN_SLOT]);
+    let proofs = vec![request(SLOT, Signable::SlotSelection(SLOT)); 40 * lanes::IN_SLOT];
     assert!(signer.sign(&proofs)().iter().all(|answer| *answer == Err(SignRefusal::SignerDown)));
     let asked = held.lock().unwrap().stalled.unwrap();
     assert!(asked <= 11 * lanes::IN_SLOT, "{asked} requests: most were sent when their slot was over");
@@ -375,7 +366,7 @@ fn one_that_does_not_list_its_keys_is_not_up_until_it_signs() {
             "{problem}"
         );
         held.lock().unwrap().keys.insert(share(1).share, share(1).secret);
-        assert!(signer.sign(&requests([vote(19, 20, 1)]))()[0].is_ok());
+        assert!(signer.sign(&[vote(19, 20, 1)])()[0].is_ok());
         assert!(signer.status().problem.is_none());
     }
 }

@@ -2,89 +2,71 @@
 //! (`decisions/0131-web3signer.md`).
 
 use serde_json::{Value, json};
-use types::{BeaconFork, ChainRules, Slot};
-use vault::{Message, NonSlashable};
+use types::{BeaconFork, ChainRules, Signable, VersionedAggregate};
+use vault::Request;
 
 /// Explains that web3signer cannot sign payload envelopes.
 pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, since it requires the whole payload. This operator still signs blocks, \
     but envelopes must reach their quorum without it. To sign envelopes too, use `capstan signer`";
 
 /// Builds a signing request, or says why it cannot.
-pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'static str> {
+pub(crate) fn body(request: &Request, chain: &ChainRules) -> Result<Value, &'static str> {
     let forks = &chain.beacon.forks;
-    let mut fork = forks.current(chain.network.epoch_of(slot(message)));
+    let slot = request.object.slot(request.slot);
+    let mut fork = forks.current(chain.network.epoch_of(slot));
     let version = fork.fork.name().to_ascii_uppercase();
     let versioned = |data| json!({ "version": version, "data": data });
     let aggregate = |data| ("AGGREGATE_AND_PROOF_V2", "aggregate_and_proof", versioned(data));
-    let (kind, field, content) = match message {
-        Message::Attestation(data) => ("ATTESTATION", "attestation", json!(data)),
-        Message::Block(_) if fork.fork < BeaconFork::Bellatrix => {
+    let (kind, field, content) = match &request.object {
+        Signable::Attestation(data) => ("ATTESTATION", "attestation", json!(data)),
+        Signable::Block(_) if fork.fork < BeaconFork::Bellatrix => {
             return Err("web3signer cannot sign block headers before Bellatrix");
         }
-        Message::Block(header) => {
+        Signable::Block(header) => {
             ("BLOCK_V2", "beacon_block", json!({ "version": version, "block_header": header }))
         }
-        Message::Sync(slot, block) => {
+        Signable::SyncMessage(block) => {
             let content = json!({ "slot": slot.to_string(), "beacon_block_root": block });
             ("SYNC_COMMITTEE_MESSAGE", "sync_committee_message", content)
         }
-        Message::Object(_, object) => match object {
-            NonSlashable::Randao(epoch) => {
-                ("RANDAO_REVEAL", "randao_reveal", json!({ "epoch": epoch.to_string() }))
-            }
-            NonSlashable::SlotSelection(slot) => {
-                ("AGGREGATION_SLOT", "aggregation_slot", json!({ "slot": slot.to_string() }))
-            }
-            NonSlashable::SyncSelection(data) => {
-                ("SYNC_COMMITTEE_SELECTION_PROOF", "sync_aggregator_selection_data", json!(data))
-            }
-            NonSlashable::Aggregate(data) => aggregate(json!(data)),
-            NonSlashable::AggregateElectra(data) => aggregate(json!(data)),
-            NonSlashable::AggregateGloas(data) => aggregate(json!(data)),
-            NonSlashable::Contribution(data) => {
-                ("SYNC_COMMITTEE_CONTRIBUTION_AND_PROOF", "contribution_and_proof", json!(data))
-            }
-            NonSlashable::Registration(data) => {
-                ("VALIDATOR_REGISTRATION", "validator_registration", json!(data))
-            }
-            NonSlashable::Exit(exit) => {
-                // EIP-7044.
-                fork = forks.row(BeaconFork::Capella).unwrap_or(fork);
-                ("VOLUNTARY_EXIT", "voluntary_exit", json!(exit))
-            }
-            NonSlashable::PayloadAttestation(data) => {
-                ("PAYLOAD_ATTESTATION_MESSAGE", "payload_attestation_message", versioned(json!(data)))
-            }
-            NonSlashable::Preferences(data) => {
-                ("PROPOSER_PREFERENCES", "proposer_preferences", versioned(json!(data)))
-            }
-            NonSlashable::RequestAuth(data) => {
-                ("BUILDER_REQUEST_AUTH", "builder_request_auth", versioned(json!(data)))
-            }
-            NonSlashable::Envelope(_) => return Err(NO_ENVELOPE),
-        },
+        Signable::Randao(epoch) => ("RANDAO_REVEAL", "randao_reveal", json!({ "epoch": epoch.to_string() })),
+        Signable::SlotSelection(slot) => {
+            ("AGGREGATION_SLOT", "aggregation_slot", json!({ "slot": slot.to_string() }))
+        }
+        Signable::SyncSelection(data) => {
+            ("SYNC_COMMITTEE_SELECTION_PROOF", "sync_aggregator_selection_data", json!(data))
+        }
+        Signable::Aggregate(VersionedAggregate::Phase0(data)) => aggregate(json!(data)),
+        Signable::Aggregate(VersionedAggregate::Electra(data)) => aggregate(json!(data)),
+        Signable::Aggregate(VersionedAggregate::Gloas(data)) => aggregate(json!(data)),
+        Signable::Contribution(data) => {
+            ("SYNC_COMMITTEE_CONTRIBUTION_AND_PROOF", "contribution_and_proof", json!(data))
+        }
+        Signable::Registration(data) => ("VALIDATOR_REGISTRATION", "validator_registration", json!(data)),
+        Signable::Exit(exit) => {
+            // EIP-7044.
+            fork = forks.row(BeaconFork::Capella).unwrap_or(fork);
+            ("VOLUNTARY_EXIT", "voluntary_exit", json!(exit))
+        }
+        Signable::PayloadAttestation(data) => {
+            ("PAYLOAD_ATTESTATION_MESSAGE", "payload_attestation_message", versioned(json!(data)))
+        }
+        Signable::Preferences(data) => {
+            ("PROPOSER_PREFERENCES", "proposer_preferences", versioned(json!(data)))
+        }
+        Signable::RequestAuth(data) => {
+            ("BUILDER_REQUEST_AUTH", "builder_request_auth", versioned(json!(data)))
+        }
+        Signable::Envelope(_) => return Err(NO_ENVELOPE),
     };
     // web3signer refuses if its own root differs.
-    let mut body = json!({ "type": kind, field: content, "signingRoot": message.signing_root(chain) });
+    let mut body = json!({ "type": kind, field: content, "signingRoot": request.signing_root(chain) });
     // Builders' domains do not depend on the fork.
-    if !matches!(message, Message::Object(_, NonSlashable::Registration(_) | NonSlashable::RequestAuth(_))) {
+    if !matches!(request.object, Signable::Registration(_) | Signable::RequestAuth(_)) {
         // Same version before and after the fork: the slot already chose it.
         let fork = json!({ "previous_version": fork.version, "current_version": fork.version, "epoch": fork.epoch.to_string() });
         body["fork_info"] =
             json!({ "fork": fork, "genesis_validators_root": chain.beacon.genesis.genesis_validators_root });
     }
     Ok(body)
-}
-
-/// The slot that selects the fork. Proposal preparations are signed up to two epochs ahead, even before
-/// Gloas.
-const fn slot(message: &Message) -> Slot {
-    match message {
-        Message::Object(_, NonSlashable::PayloadAttestation(data)) => data.slot,
-        Message::Object(_, NonSlashable::Preferences(data)) => data.proposal_slot,
-        Message::Object(_, NonSlashable::RequestAuth(data)) => data.slot,
-        Message::Attestation(_) | Message::Block(_) | Message::Sync(..) | Message::Object(..) => {
-            message.slot()
-        }
-    }
 }

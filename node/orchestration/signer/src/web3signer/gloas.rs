@@ -7,14 +7,16 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use reqwest::StatusCode;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
-use types::{BeaconFork, ChainRules, PublicKeyBytes, Root};
-use vault::{Message, NonSlashable};
+use types::{BeaconFork, ChainRules, PublicKeyBytes, Root, Signable};
+use vault::{Request, SignerId};
 
 use super::api::{Reply, Web3Api};
 use super::body::{NO_ENVELOPE, body};
 
 /// How often a lack of Gloas support is rechecked: a proxy can hide an upgrade's outage.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// A key that no signer holds.
+const NO_KEY: PublicKeyBytes = PublicKeyBytes([0; 48]);
 
 #[derive(Default)]
 enum State {
@@ -43,10 +45,12 @@ impl GloasSupport {
             payload_present: false,
             blob_data_available: false,
         };
-        let Ok(body) = body(&Message::Object(slot, NonSlashable::PayloadAttestation(data)), chain) else {
+        let signer = SignerId { validator: NO_KEY, share: NO_KEY };
+        let Ok(body) = body(&Request { signer, slot, object: Signable::PayloadAttestation(data) }, chain)
+        else {
             return;
         };
-        let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
+        let cause = match api.sign(NO_KEY, &body).await {
             Ok(Reply::Signed(_) | Reply::NoKey) => {
                 tracing::info!("web3signer supports Gloas, with one exception: {NO_ENVELOPE}");
                 *self.0.lock() = State::Signs;

@@ -4,7 +4,7 @@
 use std::time::Instant;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
-use vault::{Message, NonSlashable};
+use types::Signable;
 
 use crate::error::{Result, SignerError};
 
@@ -33,29 +33,30 @@ impl Lanes {
 
     /// Waits for a permit. A slot's duty that gets one only after `stale` is given up, so that later slots'
     /// duties do not queue without end.
-    pub(super) async fn acquire(&self, message: &Message, stale: Instant) -> Result<SemaphorePermit<'_>> {
-        let lane = self.of(message);
+    pub(super) async fn acquire(&self, object: &Signable, stale: Instant) -> Result<SemaphorePermit<'_>> {
+        let lane = self.of(object);
         let permit = lane.acquire().await.ok();
         permit
             .filter(|_| std::ptr::eq(lane, &raw const self.ahead) || Instant::now() < stale)
             .ok_or(SignerError::Busy)
     }
 
-    const fn of(&self, message: &Message) -> &Semaphore {
-        let Message::Object(_, object) = message else { return &self.urgent };
+    const fn of(&self, object: &Signable) -> &Semaphore {
         match object {
-            NonSlashable::Randao(_) | NonSlashable::Envelope(_) => &self.urgent,
-            NonSlashable::SlotSelection(_)
-            | NonSlashable::SyncSelection(_)
-            | NonSlashable::Aggregate(_)
-            | NonSlashable::AggregateElectra(_)
-            | NonSlashable::AggregateGloas(_)
-            | NonSlashable::Contribution(_)
-            | NonSlashable::PayloadAttestation(_) => &self.in_slot,
-            NonSlashable::Registration(_)
-            | NonSlashable::Preferences(_)
-            | NonSlashable::RequestAuth(_)
-            | NonSlashable::Exit(_) => &self.ahead,
+            Signable::Attestation(_)
+            | Signable::Block(_)
+            | Signable::SyncMessage(_)
+            | Signable::Randao(_)
+            | Signable::Envelope(_) => &self.urgent,
+            Signable::SlotSelection(_)
+            | Signable::SyncSelection(_)
+            | Signable::Aggregate(_)
+            | Signable::Contribution(_)
+            | Signable::PayloadAttestation(_) => &self.in_slot,
+            Signable::Registration(_)
+            | Signable::Preferences(_)
+            | Signable::RequestAuth(_)
+            | Signable::Exit(_) => &self.ahead,
         }
     }
 }

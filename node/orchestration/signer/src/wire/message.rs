@@ -2,9 +2,10 @@
 
 use ssz::{DecodeError, Encode as _};
 use ssz_derive::{Decode, Encode};
+use types::VersionedAggregate::{Electra, Gloas, Phase0};
 use types::preset::ByPreset;
-use types::{PresetName, Slot};
-use vault::{Message, NonSlashable, Request};
+use types::{PresetName, Signable, Slot};
+use vault::Request;
 
 use super::ShareId;
 
@@ -40,57 +41,52 @@ enum Kind {
 
 impl SignRequest {
     pub(crate) fn of(request: &Request) -> Self {
-        let (kind, object) = match &request.message {
-            Message::Attestation(data) => (Kind::Vote, data.as_ssz_bytes()),
-            Message::Block(header) => (Kind::Block, header.as_ssz_bytes()),
-            Message::Sync(_, block) => (Kind::Sync, block.as_ssz_bytes()),
-            Message::Object(_, object) => match object {
-                NonSlashable::Randao(one) => (Kind::Randao, one.as_ssz_bytes()),
-                NonSlashable::SlotSelection(one) => (Kind::SlotSelection, one.as_ssz_bytes()),
-                NonSlashable::SyncSelection(one) => (Kind::SyncSelection, one.as_ssz_bytes()),
-                NonSlashable::Aggregate(one) => (Kind::Aggregate, one.as_ssz_bytes()),
-                NonSlashable::AggregateElectra(one) => (Kind::AggregateElectra, one.as_ssz_bytes()),
-                NonSlashable::AggregateGloas(one) => (Kind::AggregateGloas, one.as_ssz_bytes()),
-                NonSlashable::Contribution(one) => (Kind::Contribution, one.as_ssz_bytes()),
-                NonSlashable::Registration(one) => (Kind::Registration, one.as_ssz_bytes()),
-                NonSlashable::Envelope(one) => (Kind::Envelope, one.as_ssz_bytes()),
-                NonSlashable::PayloadAttestation(one) => (Kind::PayloadAttestation, one.as_ssz_bytes()),
-                NonSlashable::Preferences(one) => (Kind::Preferences, one.as_ssz_bytes()),
-                NonSlashable::RequestAuth(one) => (Kind::RequestAuth, one.as_ssz_bytes()),
-                NonSlashable::Exit(one) => (Kind::Exit, one.as_ssz_bytes()),
-            },
+        let (kind, object) = match &request.object {
+            Signable::Attestation(data) => (Kind::Vote, data.as_ssz_bytes()),
+            Signable::Block(header) => (Kind::Block, header.as_ssz_bytes()),
+            Signable::SyncMessage(head) => (Kind::Sync, head.as_ssz_bytes()),
+            Signable::Randao(one) => (Kind::Randao, one.as_ssz_bytes()),
+            Signable::SlotSelection(one) => (Kind::SlotSelection, one.as_ssz_bytes()),
+            Signable::SyncSelection(one) => (Kind::SyncSelection, one.as_ssz_bytes()),
+            Signable::Aggregate(Phase0(one)) => (Kind::Aggregate, one.as_ssz_bytes()),
+            Signable::Aggregate(Electra(one)) => (Kind::AggregateElectra, one.as_ssz_bytes()),
+            Signable::Aggregate(Gloas(one)) => (Kind::AggregateGloas, one.as_ssz_bytes()),
+            Signable::Contribution(one) => (Kind::Contribution, one.as_ssz_bytes()),
+            Signable::Registration(one) => (Kind::Registration, one.as_ssz_bytes()),
+            Signable::Envelope(one) => (Kind::Envelope, one.as_ssz_bytes()),
+            Signable::PayloadAttestation(one) => (Kind::PayloadAttestation, one.as_ssz_bytes()),
+            Signable::Preferences(one) => (Kind::Preferences, one.as_ssz_bytes()),
+            Signable::RequestAuth(one) => (Kind::RequestAuth, one.as_ssz_bytes()),
+            Signable::Exit(one) => (Kind::Exit, one.as_ssz_bytes()),
         };
-        Self { signer: request.signer.into(), slot: request.message.slot(), kind, object }
+        Self { signer: request.signer.into(), slot: request.slot, kind, object }
     }
 
     pub(crate) fn into_request(self, preset: PresetName) -> Result<Request, DecodeError> {
         let bytes = self.object.as_slice();
-        let object = |object| Message::Object(self.slot, object);
-        let message = match self.kind {
-            Kind::Vote => Message::Attestation(decode(bytes)?),
-            Kind::Block => Message::Block(decode(bytes)?),
-            Kind::Sync => Message::Sync(self.slot, decode(bytes)?),
-            Kind::Randao => object(NonSlashable::Randao(decode(bytes)?)),
-            Kind::SlotSelection => object(NonSlashable::SlotSelection(decode(bytes)?)),
-            Kind::SyncSelection => object(NonSlashable::SyncSelection(decode(bytes)?)),
-            Kind::Aggregate => object(NonSlashable::Aggregate(Box::new(decode(bytes)?))),
+        let object = match self.kind {
+            Kind::Vote => Signable::Attestation(decode(bytes)?),
+            Kind::Block => Signable::Block(decode(bytes)?),
+            Kind::Sync => Signable::SyncMessage(decode(bytes)?),
+            Kind::Randao => Signable::Randao(decode(bytes)?),
+            Kind::SlotSelection => Signable::SlotSelection(decode(bytes)?),
+            Kind::SyncSelection => Signable::SyncSelection(decode(bytes)?),
+            Kind::Aggregate => Signable::Aggregate(Phase0(Box::new(decode(bytes)?))),
             Kind::AggregateElectra => {
-                object(NonSlashable::AggregateElectra(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
+                Signable::Aggregate(Electra(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
             }
             Kind::AggregateGloas => {
-                object(NonSlashable::AggregateGloas(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
+                Signable::Aggregate(Gloas(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
             }
-            Kind::Contribution => {
-                object(NonSlashable::Contribution(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)))
-            }
-            Kind::Registration => object(NonSlashable::Registration(decode(bytes)?)),
-            Kind::Envelope => object(NonSlashable::Envelope(decode(bytes)?)),
-            Kind::PayloadAttestation => object(NonSlashable::PayloadAttestation(decode(bytes)?)),
-            Kind::Preferences => object(NonSlashable::Preferences(decode(bytes)?)),
-            Kind::RequestAuth => object(NonSlashable::RequestAuth(decode(bytes)?)),
-            Kind::Exit => object(NonSlashable::Exit(decode(bytes)?)),
+            Kind::Contribution => Signable::Contribution(Box::new(ByPreset::from_ssz_bytes(preset, bytes)?)),
+            Kind::Registration => Signable::Registration(decode(bytes)?),
+            Kind::Envelope => Signable::Envelope(decode(bytes)?),
+            Kind::PayloadAttestation => Signable::PayloadAttestation(decode(bytes)?),
+            Kind::Preferences => Signable::Preferences(decode(bytes)?),
+            Kind::RequestAuth => Signable::RequestAuth(decode(bytes)?),
+            Kind::Exit => Signable::Exit(decode(bytes)?),
         };
-        Ok(Request { signer: self.signer.into(), message })
+        Ok(Request { signer: self.signer.into(), slot: self.slot, object })
     }
 }
 

@@ -5,20 +5,19 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use qbft::ValueCheck;
-use types::beacon::AttestationData;
-use types::signing::signing_root;
-use types::{BeaconRole, Root, Round, TreeHash, ValidatorDuty};
+use types::{Round, Signable, ValidatorDuty};
 
 use super::attestation_data::LocalAttestationData;
 use super::beacon_vote::AnyBeaconVote;
 use super::beacon_vote_check::BeaconVoteCheck;
-use super::request::{SignRequest, SigningObject, SigningTask};
+use super::request::SignRequest;
 use super::{CommitteeRunner, DecidedBeaconVote};
 use crate::acceptance::ConsensusRunner;
 use crate::collector::SignatureId;
 use crate::consensus::value_from_bytes;
 use crate::reason::FailureReason;
 use crate::refusal::{Refusal, Result};
+use crate::runner::SignTask;
 use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
@@ -127,39 +126,21 @@ impl CommitteeRunner {
 
     /// Builds the request to sign the attestation or sync committee message of every validator in the duty.
     fn build_sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
-        let task = |entry: &ValidatorDuty| SigningTask {
-            public_key: entry.public_key,
-            validator: entry.validator_index,
-            object: self.signing_object(entry, vote),
-        };
+        let task = |entry| SignTask::new(entry, self.signing_object(entry, vote));
         SignRequest { slot: self.duty.slot, tasks: self.duty.validator_duties.iter().map(task).collect() }
     }
 
     /// Returns the attestation data or the block root that a validator signs for the decided beacon vote.
-    pub(super) fn signing_object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> SigningObject {
-        if entry.role == BeaconRole::SyncCommittee {
-            return SigningObject::SyncMessage(vote.beacon.block_root);
-        }
-        let index = self.setup.attestation_index.index_for(entry, vote);
-        SigningObject::Attestation(AttestationData::of_vote(&vote.beacon, self.duty.slot, index))
-    }
-
-    /// Returns the signing root of an attestation or a sync committee message.
-    pub(super) fn signing_root_for(&self, object: &SigningObject) -> Root {
-        match object {
-            SigningObject::Attestation(data) => {
-                signing_root(data.tree_hash_root(), self.setup.attester_domain)
-            }
-            SigningObject::SyncMessage(root) => signing_root(*root, self.setup.sync_domain),
-        }
+    pub(super) fn signing_object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> Signable {
+        self.setup.attestation_index.object_for(entry, self.duty.slot, vote)
     }
 
     /// Returns the ids (validator and signing root) of the signatures in `request`, each mapped to the index
     /// of its entry in `duty.validator_duties`.
     fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
-        let id = |task: &SigningTask| SignatureId {
+        let id = |task: &SignTask| SignatureId {
             validator: task.validator,
-            root: self.signing_root_for(&task.object),
+            root: self.setup.domains.signing_root(&task.object),
         };
         request.tasks.iter().enumerate().map(|(position, task)| (id(task), position)).collect()
     }

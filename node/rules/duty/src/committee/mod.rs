@@ -65,9 +65,7 @@ use crate::waiting::EarlyMessages;
 pub use attestation_data::{LocalAttestationData, Watermark};
 pub use beacon_vote::AnyBeaconVote;
 pub use beacon_vote_check::BeaconVoteCheck;
-pub use request::{
-    CommitteeSubmission, SignRequest, SignedObject, SigningObject, SigningResult, SigningTask,
-};
+pub use request::{CommitteeSubmission, SignRequest, SignedObject, SigningResult};
 #[cfg(feature = "restore")]
 pub use restore::RunnerSnapshot;
 pub use setup::{AttestationIndex, CommitteeSetup};

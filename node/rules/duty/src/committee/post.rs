@@ -31,7 +31,7 @@ impl CommitteeRunner {
                     continue;
                 }
             };
-            let root = self.signing_root_for(&self.signing_object(entry, &decision.vote));
+            let root = self.setup.domains.signing_root(&self.signing_object(entry, &decision.vote));
             let id = SignatureId { validator: entry.validator_index, root };
             messages.push(bundle::new_partial(signer, id, partial_signature));
         }

@@ -1,7 +1,7 @@
 //! The fixed parameters of a committee duty.
 
-use types::signing::BeaconDomain;
-use types::{CommitteeIndex, MessageId, RunnerRole, ValidatorDuty};
+use types::beacon::AttestationData;
+use types::{BeaconRole, CommitteeIndex, Domains, MessageId, RunnerRole, Signable, Slot, ValidatorDuty};
 
 use super::beacon_vote::AnyBeaconVote;
 use crate::setup::CommonSetup;
@@ -29,6 +29,15 @@ impl AttestationIndex {
         }
     }
 
+    /// Returns the attestation or sync committee message that `duty` signs in `slot` for the decided `vote`.
+    #[must_use]
+    pub fn object_for(self, duty: &ValidatorDuty, slot: Slot, vote: &AnyBeaconVote) -> Signable {
+        if duty.role == BeaconRole::SyncCommittee {
+            return Signable::SyncMessage(vote.beacon.block_root);
+        }
+        Signable::Attestation(AttestationData::of_vote(&vote.beacon, slot, self.index_for(duty, vote)))
+    }
+
     /// Returns `true` if the attestation data `index` is part of the decided beacon vote (from Gloas on).
     pub(super) const fn is_in_beacon_vote(self) -> bool {
         matches!(self, Self::Decided)
@@ -40,10 +49,8 @@ impl AttestationIndex {
 pub struct CommitteeSetup {
     /// The SSV fork, the operator committee and the validators' keys.
     pub common: CommonSetup,
-    /// The beacon domain of attestations at the duty's epoch.
-    pub attester_domain: BeaconDomain,
-    /// The beacon domain of sync committee messages at the duty's epoch.
-    pub sync_domain: BeaconDomain,
+    /// The fork versions and genesis validators root for signing at the duty's epoch.
+    pub domains: Domains,
     /// How the attestation data `index` is filled at the duty's epoch.
     pub attestation_index: AttestationIndex,
 }

@@ -13,10 +13,9 @@ use types::consensus_data::{
 };
 use types::{
     BeaconFork, BeaconRole, Decode, Encode, Mainnet, Minimal, Preset, PresetName, PublicKeyBytes,
-    RefusalCode, Slot, ValidatorDuty, ValidatorIndex,
+    RefusalCode, Signable, Slot, ValidatorDuty, ValidatorIndex, VersionedAggregate,
 };
 
-use super::object::{Signable, VersionedAggregate};
 use super::request::SignTask;
 use super::setup::{DutySpec, RunnerSetup};
 use crate::refusal::{Refusal, Result};

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use types::{PartialSignatureMessage, RefusalCode, Root};
+use types::{Domains, PartialSignatureMessage, RefusalCode, Root};
 
-use super::object::Domains;
 use super::request::SignTask;
 use crate::collector::SignatureId;
 

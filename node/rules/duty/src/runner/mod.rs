@@ -58,7 +58,6 @@ mod aggregate_check;
 mod check;
 mod decided;
 mod expected;
-mod object;
 mod outcome;
 mod own_block;
 mod post;
@@ -91,7 +90,6 @@ use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
 
 pub use check::{AggregationCheck, DutyValueCheck};
-pub use object::{Domains, Signable, VersionedAggregate};
 pub use request::{
     Aggregate, FetchRequest, FetchedData, ShareSignRequest, SignTask, SignedDutyMessage, Submission,
 };

@@ -88,10 +88,8 @@ impl Runner {
     /// Returns the outcome of a validator duty that ends before consensus: not selected, or failed for lack
     /// of a selection proof.
     fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> DutyEnd {
-        let mut proofs = self
-            .pre_expected
-            .iter()
-            .filter(|(task, _)| task.validator == key.0 && task.object.selection_proof_role() == Some(key.1));
+        let mut proofs =
+            self.pre_expected.iter().filter(|(task, _)| task.validator == key.0 && task.selects_for(key.1));
         if proofs.all(|(_, id)| self.unselected.contains(&id)) {
             return DutyEnd::NotSelected;
         }

@@ -5,12 +5,11 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
     BeaconRole, Decode, Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode,
-    SignatureBytes,
+    Signable, SignatureBytes,
 };
 
 use super::decided::Decision;
 use super::expected::ExpectedSignatures;
-use super::object::Signable;
 use super::own_block::OwnBlock;
 use super::request::{ShareSignRequest, SignTask, SignedDutyMessage, Submission};
 use super::{DutySpec, Runner, duty_key};
@@ -207,18 +206,6 @@ impl Runner {
 /// Returns `true` if we have all the data needed to submit the message that `task` signs. We lack it only for
 /// a payload envelope whose execution payload was built by another operator's beacon node.
 fn can_submit(task: &SignTask, payload: Option<&(OwnPayload, BlindedEnvelope)>) -> bool {
-    match &task.object {
-        Signable::Envelope(envelope) => payload.is_some_and(|(_, own)| own == envelope),
-        Signable::Randao(_)
-        | Signable::Block(_)
-        | Signable::SlotSelection(_)
-        | Signable::SyncSelection(_)
-        | Signable::Aggregate(_)
-        | Signable::Contribution(_)
-        | Signable::Registration(_)
-        | Signable::Exit(_)
-        | Signable::PayloadAttestation(_)
-        | Signable::Preferences(_)
-        | Signable::RequestAuth(_) => true,
-    }
+    let Signable::Envelope(envelope) = &task.object else { return true };
+    payload.is_some_and(|(_, own)| own == envelope)
 }

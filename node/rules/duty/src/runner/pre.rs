@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode, ValidatorDuty};
+use types::{
+    Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode, Signable, ValidatorDuty,
+};
 
-use super::object::Signable;
 use super::own_block::OwnBlock;
 use super::request::{FetchRequest, FetchedData, SignedDutyMessage, Submission};
 use super::selection::{
@@ -188,9 +189,8 @@ impl Runner {
         let selects =
             |subject, modulo| self.setup.selection.selects(&AggregatorCandidate { subject, proof, modulo });
         let mut selected = Vec::new();
-        let is_meant = |duty: &&ValidatorDuty| {
-            duty.validator_index == validator && task.object.selection_proof_role() == Some(duty.role)
-        };
+        let is_meant =
+            |duty: &&ValidatorDuty| duty.validator_index == validator && task.selects_for(duty.role);
         for duty in self.plan.validator_duties().iter().filter(is_meant) {
             if let Signable::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 
 use types::beacon::SyncAggregatorSelectionData;
-use types::{BeaconRole, ValidatorDuty};
+use types::{BeaconRole, Signable, ValidatorDuty};
 
-use super::object::Signable;
 use super::request::SignTask;
 use super::selection::subcommittee_index;
 use super::setup::{DutySpec, RunnerSetup};

@@ -3,9 +3,10 @@
 
 use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
 use types::beacon::{AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation};
-use types::{CommitteeIndex, PublicKeyBytes, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
+use types::{
+    BeaconRole, CommitteeIndex, PublicKeyBytes, Signable, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
+};
 
-use super::object::Signable;
 use crate::collector::SignatureId;
 use crate::step::Stage;
 
@@ -33,8 +34,18 @@ pub struct SignTask {
 
 impl SignTask {
     /// Creates a signing task for the validator of `duty`.
-    pub(crate) const fn new(duty: &ValidatorDuty, object: Signable) -> Self {
+    #[must_use]
+    pub const fn new(duty: &ValidatorDuty, object: Signable) -> Self {
         Self { public_key: duty.public_key, validator: duty.validator_index, object }
+    }
+
+    /// Returns `true` if the signature is a selection proof for `role`.
+    pub(super) const fn selects_for(&self, role: BeaconRole) -> bool {
+        matches!(
+            (&self.object, role),
+            (Signable::SlotSelection(_), BeaconRole::Aggregator)
+                | (Signable::SyncSelection(_), BeaconRole::SyncCommitteeContribution)
+        )
     }
 }
 

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use qbft::{Controller, ValueCheck};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
-    Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, MessageId, PartialSignatureType,
-    PresetName, PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
+    Address, AggregatorCommitteeDuty, BeaconFork, BeaconRole, Domains, Epoch, MessageId,
+    PartialSignatureType, PresetName, PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
 };
 
 use super::check::{AggregationCheck, DutyValueCheck};
 use super::decided;
-use super::object::Domains;
 use super::request::SignTask;
 use super::selection::AggregatorSelector;
 use crate::refusal::Result;
@@ -188,7 +187,7 @@ impl RunnerSetup {
                 public_key: duty.public_key,
                 validator: duty.validator_index,
                 slot: duty.slot,
-                facts: self.facts,
+                context: self.facts,
             }),
         }
     }

@@ -30,14 +30,13 @@ use std::sync::Arc;
 use qbft::Committee;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
-    BeaconRole, DomainType, MessageId, OperatorId, PartialSignatureType, RefusalCode, RunnerRole, Slot,
-    SsvFork, ValidatorDuty,
+    BeaconRole, DomainType, Domains, MessageId, OperatorId, PartialSignatureType, RefusalCode, RunnerRole,
+    Signable, Slot, SsvFork, ValidatorDuty,
 };
 
 use crate::collector::{PartialsCollector, SignatureId};
 use crate::recombine::CommitteeKeys;
 use crate::refusal::{Refusal, Result};
-use crate::runner::{Domains, Signable};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
@@ -214,7 +213,9 @@ impl SignOnlyRunner {
             Signable::RequestAuth(auth) => {
                 (PartialSignatureType::BuilderRequestAuth, BeaconRole::ProposerPreferences, auth.slot)
             }
-            Signable::Randao(_)
+            Signable::Attestation(_)
+            | Signable::SyncMessage(_)
+            | Signable::Randao(_)
             | Signable::Block(_)
             | Signable::SlotSelection(_)
             | Signable::SyncSelection(_)

@@ -1,6 +1,8 @@
 //! Signs, recombines and submits a payload attestation or proposer preferences.
 
-use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
+use types::{
+    BeaconRole, MsgType, PartialSignatureType, RefusalCode, Signable, SignatureBytes, SignedSsvMessage,
+};
 
 use super::{MAX_AUTHORISATIONS, MAX_PREFERENCES, MessageToSign, SignOnlyRunner};
 use crate::acceptance::validate_message;
@@ -10,7 +12,7 @@ use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::RecombineResult;
 use crate::refusal::{Refusal, Result};
-use crate::runner::{ShareSignRequest, SignTask, Signable, SignedDutyMessage, Submission};
+use crate::runner::{ShareSignRequest, SignTask, SignedDutyMessage, Submission};
 use crate::signature_exchange::{BatchResults, quorum_size};
 use crate::step::{DutyEnd, Effect, Input, Outcome, Stage, Step};
 

@@ -1,7 +1,7 @@
 //! The committee duty in Gloas: the beacon vote also holds the payload status, which is decided and signed.
 
-use duty::{AttestationIndex, Input, LocalAttestationData, SigningObject};
-use types::{CommitteeIndex, GloasBeaconVote};
+use duty::{AttestationIndex, Input, LocalAttestationData};
+use types::{CommitteeIndex, GloasBeaconVote, Signable};
 
 use crate::common::{Conduct, PAYLOAD_STATUS, Sim, vote};
 use crate::{VALIDATORS, assert_all_submitted};
@@ -19,7 +19,7 @@ fn everybody_signs_the_decided_payload_status() {
             let decided = node.machine.decided_vote().unwrap();
             assert_eq!(decided.as_ssz_bytes().len(), GloasBeaconVote::SSZ_LEN);
             for object in &node.submitted {
-                if let SigningObject::Attestation(data) = &object.object {
+                if let Signable::Attestation(data) = &object.object {
                     assert_eq!(data.index, PAYLOAD_STATUS, "whatever the beacon committee");
                 }
             }

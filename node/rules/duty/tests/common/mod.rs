@@ -14,18 +14,17 @@ use crypto::threshold::CoefficientCache;
 use duty::committee::RunnerSnapshot;
 use duty::{
     AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, CommitteeSetup, CommonSetup, Effect,
-    Input, LocalAttestationData, Outcome, SignRequest, SignedObject, SigningObject, SigningResult,
-    SubmitError, Watermark, WithholdReason, recombine,
+    Input, LocalAttestationData, Outcome, SignRequest, SignedObject, SigningResult, SubmitError, Watermark,
+    WithholdReason, recombine,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
-use types::signing::{BeaconDomain, signing_root};
 use types::{
     BeaconRole, BeaconVote, ByteList, Checkpoint, CommitteeDuty, CommitteeId, CommitteeIndex, DomainType,
-    Encode, Epoch, List, MessageId, MsgType, OperatorId, PartialSignatureMessage, PartialSignatureMessages,
-    PartialSignatureType, PublicKeyBytes, RefusalCode, Root, SignatureBytes, SignedSsvMessage, Slot, SsvFork,
-    SsvMessage, Thresholds, TreeHash, ValidatorDuty, ValidatorIndex,
+    Domains, Encode, Epoch, List, MessageId, MsgType, OperatorId, PartialSignatureMessage,
+    PartialSignatureMessages, PartialSignatureType, PublicKeyBytes, RefusalCode, Root, SignatureBytes,
+    SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
 use deal::{Dealt, deal};
@@ -90,8 +89,6 @@ pub struct Sim {
     held_back: Vec<(usize, SignedSsvMessage)>,
     wire: VecDeque<(usize, SignedSsvMessage)>,
     rng: ChaCha20Rng,
-    pub attester_domain: BeaconDomain,
-    pub sync_domain: BeaconDomain,
 }
 
 pub fn vote() -> BeaconVote {
@@ -138,7 +135,6 @@ impl Sim {
             }
         }
         let keys: Arc<CommitteeKeys> = Arc::new(keys.into_iter().collect());
-        let (attester_domain, sync_domain) = (BeaconDomain([1; 32]), BeaconDomain([7; 32]));
         let setup = |own| CommitteeSetup {
             common: CommonSetup {
                 fork: SsvFork::Alan,
@@ -150,8 +146,7 @@ impl Sim {
                 cut_off: CUT_OFF_ROUND,
                 keys: Arc::clone(&keys),
             },
-            attester_domain,
-            sync_domain,
+            domains: Domains::default(),
             attestation_index,
         };
         let duty = CommitteeDuty { slot: SLOT, validator_duties: entries };
@@ -179,8 +174,6 @@ impl Sim {
             held_back: Vec::new(),
             wire: VecDeque::new(),
             rng,
-            attester_domain,
-            sync_domain,
         }
     }
 
@@ -361,15 +354,10 @@ impl Sim {
 
     fn sign(&self, place: usize, request: &SignRequest, lies: bool) -> Vec<SigningResult> {
         let node = &self.nodes[place];
-        let one = |task: &duty::SigningTask| {
-            let (role, root) = match &task.object {
-                SigningObject::Attestation(data) => {
-                    (BeaconRole::Attester, signing_root(data.tree_hash_root(), self.attester_domain))
-                }
-                SigningObject::SyncMessage(root) => {
-                    (BeaconRole::SyncCommittee, signing_root(*root, self.sync_domain))
-                }
-            };
+        let one = |task: &duty::runner::SignTask| {
+            let role =
+                if task.object.is_slashable() { BeaconRole::Attester } else { BeaconRole::SyncCommittee };
+            let root = Domains::default().signing_root(&task.object);
             let root = if lies { Root::repeat_byte(0xee) } else { root };
             let key = &node.shares[&task.validator];
             let of = |conduct, withheld| (node.conduct == conduct).then_some(withheld);
@@ -419,10 +407,7 @@ impl Sim {
     /// Every submitted object carries the signature of its validator's key over the decided beacon vote.
     pub fn check_submitted(&self, place: usize) {
         for object in &self.nodes[place].submitted {
-            let root = match &object.object {
-                SigningObject::Attestation(data) => signing_root(data.tree_hash_root(), self.attester_domain),
-                SigningObject::SyncMessage(root) => signing_root(*root, self.sync_domain),
-            };
+            let root = Domains::default().signing_root(&object.object);
             let key = &self.keys.get(object.duty.validator_index).unwrap().validator;
             let signature = crypto::bls::Signature::from_bytes(&object.signature).unwrap();
             assert!(crypto::bls::verify(key, root, &signature));

@@ -6,20 +6,16 @@ use duty::collector::PartialsCollector;
 use duty::committee::RunnerSnapshot;
 use duty::{
     AttestationIndex, CommitteeRunner, CommitteeSetup, CommonSetup, Effect, Input, LocalAttestationData,
-    Milestone, SignRequest, SigningObject, SigningResult, Watermark,
+    Milestone, SignRequest, SigningResult, Watermark,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
-use types::signing::{BeaconDomain, signing_root};
-use types::{BeaconRole, BeaconVote, Checkpoint, CommitteeDuty, DomainType, Epoch, Root, SsvFork, TreeHash};
+use types::{BeaconRole, BeaconVote, Checkpoint, CommitteeDuty, DomainType, Domains, Epoch, Root, SsvFork};
 
 use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
 use super::recipes::entry;
 use super::seeded::Rng;
 use super::standin::{FIRST, SLOT, STANDING, recombine, whole};
 use super::tag::Tag;
-
-const ATTESTER: BeaconDomain = BeaconDomain([1; 32]);
-const SYNC: BeaconDomain = BeaconDomain([7; 32]);
 
 pub struct Attesting {
     runner: CommitteeRunner,
@@ -38,8 +34,7 @@ fn setup(fork: SsvFork, own: Own) -> CommitteeSetup {
             cut_off: CUT_OFF_ROUND,
             keys: Arc::clone(&STANDING.keys),
         },
-        attester_domain: ATTESTER,
-        sync_domain: SYNC,
+        domains: Domains::default(),
         attestation_index: AttestationIndex::Zero,
     }
 }
@@ -69,23 +64,17 @@ fn view(own: Own, rng: &mut Rng) -> Option<LocalAttestationData> {
     Some(LocalAttestationData::with_all_watermarks(vote, vec![watermark]))
 }
 
-fn root_of(object: &SigningObject) -> Root {
-    match object {
-        SigningObject::Attestation(data) => signing_root(data.tree_hash_root(), ATTESTER),
-        SigningObject::SyncMessage(root) => signing_root(*root, SYNC),
-    }
-}
-
 fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done {
     let claims: Vec<Claim> = request
         .tasks
         .iter()
         .map(|task| {
-            let kind = match task.object {
-                SigningObject::Attestation(_) => "attestation",
-                SigningObject::SyncMessage(_) => "sync message",
-            };
-            Claim { validator: task.validator, subject: (kind, 0), root: root_of(&task.object) }
+            let kind = if task.object.is_slashable() { "attestation" } else { "sync message" };
+            Claim {
+                validator: task.validator,
+                subject: (kind, 0),
+                root: Domains::default().signing_root(&task.object),
+            }
         })
         .collect();
     let answer = |claim: &Claim| SigningResult {
@@ -138,7 +127,10 @@ impl Machine for Attesting {
                 }
                 Effect::SubmitCommitteeDuty(submission) => {
                     for object in &submission.objects {
-                        let expected = whole(object.duty.validator_index, root_of(&object.object));
+                        let expected = whole(
+                            object.duty.validator_index,
+                            Domains::default().signing_root(&object.object),
+                        );
                         assert!(object.signature == expected, "submitted what is not signed");
                     }
                     let objects = submission.objects.iter();

@@ -4,14 +4,13 @@ use std::sync::{Arc, LazyLock};
 
 use duty::collector::PartialsCollector;
 use duty::runner::{
-    AggregatorCandidate as Selected, AggregatorSelector, Domains, DutySpec, FetchRequest, FetchedData,
-    PreviousDuty, ProposalForm, Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Signable, Submission,
-    ValueCheckContext,
+    AggregatorCandidate as Selected, AggregatorSelector, DutySpec, FetchRequest, FetchedData, PreviousDuty,
+    ProposalForm, Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Submission, ValueCheckContext,
 };
 use duty::{CommonSetup, Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::beacon::{AnyContribution, AnyContributionAndProof, AnyProposedBlock};
-use types::{BeaconFork, DomainType, Epoch, PresetName, Slot, SsvFork};
+use types::{BeaconFork, DomainType, Domains, Epoch, PresetName, Signable, Slot, SsvFork};
 
 use super::duties::{aggregate, contribution};
 use super::machine::{Claim, Done, Machine, Own, Turn, beacon, vault};
@@ -88,6 +87,8 @@ pub fn answer(fetch: &FetchRequest, fork: BeaconFork, own: Own, rng: &mut Rng) -
 /// What a validator does once in a slot.
 fn subject(object: &Signable) -> (&'static str, u64) {
     match object {
+        Signable::Attestation(_) => ("attestation", 0),
+        Signable::SyncMessage(_) => ("sync message", 0),
         Signable::Randao(_) => ("randao", 0),
         Signable::Block(_) => ("block", 0),
         Signable::SlotSelection(_) => ("slot selection", 0),

@@ -1,10 +1,13 @@
 //! Proposals and aggregates at a slot of Gloas.
 
-use duty::runner::{Signable, Submission, VersionedAggregate};
+use duty::runner::Submission;
 use duty::{DutyEnd, FailureReason, Input, Stage};
 use types::beacon::{ProposedBlock, SignedProposal};
 use types::preset::ByPreset;
-use types::{BeaconFork, Decode, Encode, MsgType, PartialSignatureMessages, RefusalCode, Root};
+use types::{
+    BeaconFork, Decode, Encode, MsgType, PartialSignatureMessages, RefusalCode, Root, Signable,
+    VersionedAggregate,
+};
 
 use crate::world::{Conduct, World};
 use crate::{
@@ -88,11 +91,8 @@ fn a_proposers_bundle_holds_the_block_and_at_most_the_envelope() {
     let request = world.nodes[1].post_requests[0].clone();
     assert!(matches!(request.tasks[0].object, Signable::Block(_)));
     assert!(matches!(request.tasks[1].object, Signable::Envelope(_)));
-    let roots: Vec<Root> = request
-        .tasks
-        .iter()
-        .map(|task| duty::runner::Domains::default().signing_root(&task.object))
-        .collect();
+    let roots: Vec<Root> =
+        request.tasks.iter().map(|task| types::Domains::default().signing_root(&task.object)).collect();
     let (block, envelope, other) = (roots[0], roots[1], Root::repeat_byte(9));
     let mut refusal = |roots: &[Root]| {
         let signer = world.nodes[1].id;

@@ -1,7 +1,7 @@
 //! What a leader's aggregate, contributions and slashings must satisfy.
 
 use duty::runner::{DutyValueCheck, ValueCheckContext};
-use qbft::ValueCheck;
+use qbft::{ValueCheck, ValueRefusal};
 use types::beacon::block::contents::BeaconBlock;
 use types::beacon::gloas::attestation::{AttesterSlashingGloas, IndexedAttestationGloas};
 use types::beacon::gloas::proposal::GloasProposalData;
@@ -19,6 +19,15 @@ const VALIDATOR: ValidatorIndex = ValidatorIndex(3);
 const FORKS: [BeaconFork; 2] = [BeaconFork::Fulu, BeaconFork::Gloas];
 
 fn is_accepted(role: BeaconRole, beacon_fork: BeaconFork, version: DataVersion, object: Vec<u8>) -> bool {
+    judge(role, beacon_fork, version, object).is_ok()
+}
+
+fn judge(
+    role: BeaconRole,
+    beacon_fork: BeaconFork,
+    version: DataVersion,
+    object: Vec<u8>,
+) -> Result<(), ValueRefusal> {
     let public_key = PublicKeyBytes([7; 48]);
     let duty = ValidatorDuty::without_committee(role, public_key, VALIDATOR, SLOT);
     let value = ValidatorConsensusData { duty, version, data_ssz: ByteList::new(object).unwrap() };
@@ -30,9 +39,9 @@ fn is_accepted(role: BeaconRole, beacon_fork: BeaconFork, version: DataVersion, 
         public_key,
         validator: VALIDATOR,
         slot: SLOT,
-        facts: ValueCheckContext { current_epoch: Epoch(2), highest_block: None, fee_recipient: None },
+        context: ValueCheckContext { current_epoch: Epoch(2), highest_block: None, fee_recipient: None },
     };
-    check.check(&value.as_ssz_bytes()).is_ok()
+    check.check(&value.as_ssz_bytes())
 }
 
 fn aggregate(aggregator_index: ValidatorIndex, slot: Slot, bits: usize) -> Vec<u8> {
@@ -93,6 +102,18 @@ fn contributions_are_of_the_slot_of_the_duty_and_one_for_each_subcommittee() {
         assert!(!accepted(&[(SLOT, 0, 1), (SLOT, 1, 1), (SLOT, 0, 1)]));
         assert!(!accepted(&[(SLOT, 0, 1), (SLOT, 1, 1), (SLOT, 0, 2)]));
     }
+}
+
+/// ssv-spec accepts two different ones, so the reason shows whether other clients refuse the value too.
+#[test]
+fn a_repeated_contribution_is_told_from_a_different_one_for_its_subcommittee() {
+    let reason = |second_proof| {
+        let object = contributions(&[(SLOT, 0, 1), (SLOT, 0, second_proof)]);
+        let role = BeaconRole::SyncCommitteeContribution;
+        judge(role, BeaconFork::Fulu, DataVersion::Altair, object).unwrap_err().reason
+    };
+    assert_eq!(reason(1), "a contribution is repeated");
+    assert_eq!(reason(2), "two different contributions for one subcommittee");
 }
 
 #[test]

@@ -7,9 +7,8 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, FetchRequest, FetchedData, PreviousDuty,
-    ProposalForm, Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Signable, Submission,
-    ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, DutySpec, FetchRequest, FetchedData, PreviousDuty, ProposalForm,
+    Runner, RunnerSetup, RunnerSnapshot, ShareSignRequest, Submission, ValueCheckContext,
 };
 use duty::{
     CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, WithholdReason, recombine,
@@ -26,8 +25,9 @@ use types::beacon::{
 };
 use types::{
     AggregatorCommitteeDuty, BeaconFork, BeaconRole, ByteList, CommitteeId, DataVersion, Decode, DomainType,
-    Epoch, List, Mainnet, MsgType, OperatorId, PresetName, PublicKeyBytes, RefusalCode, Root, Round,
-    SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, TreeHash, ValidatorIndex,
+    Domains, Epoch, List, Mainnet, MsgType, OperatorId, PresetName, PublicKeyBytes, RefusalCode, Root, Round,
+    Signable, SignatureBytes, SignedSsvMessage, Slot, SsvFork, SsvMessage, Thresholds, TreeHash,
+    ValidatorIndex,
 };
 
 use crate::deal::{Dealt, deal};

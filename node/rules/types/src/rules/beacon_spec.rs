@@ -10,7 +10,7 @@ use super::{BeaconForkSchedule, GasLimitSchedule, RulesError};
 use crate::beacon::{BeaconFork, ForkVersion};
 use crate::ids::{Epoch, Root};
 use crate::preset::PresetName;
-use crate::signing::{BeaconDomain, BeaconDomainType, compute_domain};
+use crate::signing::{BeaconDomain, BeaconDomainType, Domains};
 
 /// The `/eth/v1/beacon/genesis` response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -101,36 +101,22 @@ impl BeaconSpec {
         self.forks.row(fork).map(|row| row.version)
     }
 
+    /// What the domains of an epoch are computed from. Without Capella, exits have the epoch's version.
+    #[must_use]
+    pub fn domains(&self, epoch: Epoch) -> Domains {
+        let current = self.version_at(epoch);
+        Domains {
+            current,
+            capella: self.version_of(BeaconFork::Capella).unwrap_or(current),
+            genesis: self.genesis.genesis_fork_version,
+            genesis_validators_root: self.genesis.genesis_validators_root,
+        }
+    }
+
     /// The domain in which an object of this kind is signed at an epoch.
-    ///
-    /// Exits are signed with Capella's version for ever (EIP-7044; before Capella is known, with the
-    /// epoch's), builder registrations, request authorisations and deposits with the genesis version and a
-    /// zero root (builder-specs), everything else with the version of the epoch.
     #[must_use]
     pub fn domain(&self, kind: BeaconDomainType, epoch: Epoch) -> BeaconDomain {
-        let root = self.genesis.genesis_validators_root;
-        match kind {
-            BeaconDomainType::ApplicationBuilder
-            | BeaconDomainType::BuilderRequestAuth
-            | BeaconDomainType::Deposit => {
-                compute_domain(kind, self.genesis.genesis_fork_version, Root::ZERO)
-            }
-            BeaconDomainType::VoluntaryExit => {
-                let version = self.version_of(BeaconFork::Capella).unwrap_or_else(|| self.version_at(epoch));
-                compute_domain(kind, version, root)
-            }
-            BeaconDomainType::Proposer
-            | BeaconDomainType::Attester
-            | BeaconDomainType::Randao
-            | BeaconDomainType::SelectionProof
-            | BeaconDomainType::AggregateAndProof
-            | BeaconDomainType::SyncCommittee
-            | BeaconDomainType::SyncCommitteeSelectionProof
-            | BeaconDomainType::ContributionAndProof
-            | BeaconDomainType::BeaconBuilder
-            | BeaconDomainType::PtcAttester
-            | BeaconDomainType::ProposerPreferences => compute_domain(kind, self.version_at(epoch), root),
-        }
+        self.domains(epoch).domain_for(kind)
     }
 }
 
@@ -180,6 +166,7 @@ impl Config<'_> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
+    use crate::signing::compute_domain;
 
     pub(in crate::rules) fn mainnet_config() -> BTreeMap<String, String> {
         let rows = [

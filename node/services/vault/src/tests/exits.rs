@@ -5,10 +5,10 @@ use std::sync::atomic::Ordering;
 use store::HistoryDb;
 use store::faulty_disk::FaultyDisk;
 use types::beacon::VoluntaryExit;
-use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
+use types::{Epoch, PublicKeyBytes, Signable, Slot, ValidatorIndex};
 
 use super::{armed, chain, open, signer};
-use crate::{ExitError, NonSlashable, NonSlashableRequest, PendingExit, ShareSignature, SignRefusal, Vault};
+use crate::{ExitError, PendingExit, Request, ShareSignature, SignRefusal, Vault};
 
 fn exit(number: u8, slot: u64) -> PendingExit {
     PendingExit { slot: Slot(slot), validator: signer(number).validator }
@@ -16,12 +16,8 @@ fn exit(number: u8, slot: u64) -> PendingExit {
 
 fn sign(vault: &Vault, number: u8, epoch: u64) -> Result<ShareSignature, SignRefusal> {
     let exit = VoluntaryExit { epoch: Epoch(epoch), validator_index: ValidatorIndex(77) };
-    let request = NonSlashableRequest {
-        signer: signer(number),
-        slot: Slot(epoch * 32),
-        object: NonSlashable::Exit(exit),
-    };
-    vault.sign_non_slashable(&[request]).remove(0)
+    let request = Request { signer: signer(number), slot: Slot(epoch * 32), object: Signable::Exit(exit) };
+    vault.sign(super::LATE, &[request]).remove(0)
 }
 
 #[test]

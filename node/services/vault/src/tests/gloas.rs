@@ -19,14 +19,13 @@ use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::progressive::ProgressiveBits;
 use types::{
-    Address, ByteList, Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex,
+    Address, ByteList, Checkpoint, CommitteeIndex, Epoch, Root, Signable, SignatureBytes, Slot,
+    ValidatorIndex, VersionedAggregate,
 };
 
 use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
-use crate::{
-    AttestationRequest, LoadReason, NonSlashable, NonSlashableRequest, ShareSignature, SignRefusal, Vault,
-};
+use crate::{AttestationRequest, LoadReason, Request, ShareSignature, SignRefusal, Vault};
 
 /// The first slot of Gloas.
 const SLOT: Slot = Slot(16_000_000);
@@ -44,8 +43,8 @@ fn gloas_vault(folder: &Path) -> Vault {
     vault
 }
 
-fn preferences() -> NonSlashable {
-    NonSlashable::Preferences(ProposerPreferences {
+fn preferences() -> Signable {
+    Signable::Preferences(ProposerPreferences {
         dependent_root: Root::repeat_byte(0x44),
         proposal_slot: SLOT,
         validator_index: ValidatorIndex(123_456),
@@ -54,8 +53,8 @@ fn preferences() -> NonSlashable {
     })
 }
 
-fn payload_attestation(payload_present: bool) -> NonSlashable {
-    NonSlashable::PayloadAttestation(PayloadAttestationData {
+fn payload_attestation(payload_present: bool) -> Signable {
+    Signable::PayloadAttestation(PayloadAttestationData {
         beacon_block_root: Root::repeat_byte(0x11),
         slot: SLOT,
         payload_present,
@@ -63,16 +62,16 @@ fn payload_attestation(payload_present: bool) -> NonSlashable {
     })
 }
 
-fn request_auth() -> NonSlashable {
-    NonSlashable::RequestAuth(BuilderRequestAuth {
+fn request_auth() -> Signable {
+    Signable::RequestAuth(BuilderRequestAuth {
         data: ByteList::new(b"builder.example.com".to_vec()).unwrap(),
         slot: SLOT,
     })
 }
 
-fn envelope() -> NonSlashable {
+fn envelope() -> Signable {
     let root = |hex: &str| hex.parse::<Root>().unwrap();
-    NonSlashable::Envelope(BlindedEnvelope {
+    Signable::Envelope(BlindedEnvelope {
         payload_root: root("13141b25b67b91508c3e1942911cd6206301afe152acba432654007e3d5b23a3"),
         execution_requests_root: root("87b69a306c8e430d0857f7c4ac5e27cecffa1108d43c2e5df7388056fea7a423"),
         builder_index: SELF_BUILT,
@@ -81,7 +80,7 @@ fn envelope() -> NonSlashable {
     })
 }
 
-fn aggregate() -> NonSlashable {
+fn aggregate() -> Signable {
     let checkpoint = |epoch, byte| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(byte) };
     let aggregate = AttestationGloas {
         aggregation_bits: ProgressiveBits(BitList::with_capacity(0).unwrap()),
@@ -95,11 +94,13 @@ fn aggregate() -> NonSlashable {
         signature: SignatureBytes([0x11; 96]),
         committee_bits: BitVector::new(),
     };
-    NonSlashable::AggregateGloas(Box::new(AnyAggregateAndProofGloas::Mainnet(AggregateAndProofGloas {
-        aggregator_index: ValidatorIndex(9),
-        aggregate,
-        selection_proof: SignatureBytes([0x22; 96]),
-    })))
+    Signable::Aggregate(VersionedAggregate::Gloas(Box::new(AnyAggregateAndProofGloas::Mainnet(
+        AggregateAndProofGloas {
+            aggregator_index: ValidatorIndex(9),
+            aggregate,
+            selection_proof: SignatureBytes([0x22; 96]),
+        },
+    ))))
 }
 
 #[test]
@@ -116,8 +117,8 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     for (object, root) in examples {
         let root: Root = root.parse().unwrap();
         let expected = ShareSignature { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
-        let request = NonSlashableRequest { signer: signer(1), slot: SLOT, object };
-        assert_eq!(vault.sign_non_slashable(std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
+        let request = Request { signer: signer(1), slot: SLOT, object };
+        assert_eq!(vault.sign(LATE, std::slice::from_ref(&request)), [Ok(expected)], "{request:?}");
     }
 }
 
@@ -127,11 +128,7 @@ fn what_names_its_slot_is_signed_under_the_fork_of_that_slot() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let root_at = |slot, object| {
-        vault
-            .sign_non_slashable(&[NonSlashableRequest { signer: signer(1), slot, object }])
-            .remove(0)
-            .unwrap()
-            .root
+        vault.sign(LATE, &[Request { signer: signer(1), slot, object }]).remove(0).unwrap().root
     };
     let before = Slot(SLOT.get() - 20);
     for object in [preferences(), payload_attestation(true), request_auth()] {
@@ -146,9 +143,8 @@ fn two_different_attestations_on_one_payload_are_no_offence() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let generation = vault.history_version().generation;
-    let request =
-        |seen| NonSlashableRequest { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
-    let signed = vault.sign_non_slashable(&[request(true), request(false)]);
+    let request = |seen| Request { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
+    let signed = vault.sign(LATE, &[request(true), request(false)]);
     assert!(signed.iter().all(Result::is_ok));
     assert_eq!(vault.history_version().generation, generation);
 }

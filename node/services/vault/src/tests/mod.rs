@@ -24,9 +24,12 @@ use store::HistoryDb;
 use test_support::rules::{chain_rules, mainnet};
 use types::beacon::AttestationData;
 use types::rules::ChainRules;
-use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot};
+use types::{Checkpoint, CommitteeIndex, Epoch, PublicKeyBytes, Root, Signable, Slot};
 
-use crate::{AttestationRequest, LoadReason, SecretShare, SignerId, Vault, WatermarkFloor};
+use crate::{
+    AttestationRequest, LoadReason, Request, SecretShare, ShareSignature, SignRefusal, SignerId, Vault,
+    WatermarkFloor,
+};
 
 thread_local! {
     /// Batches that went through our own arithmetic. The signatures do not show it.
@@ -89,6 +92,18 @@ fn attestation(number: u8, source: u64, target: u64, block: u8) -> AttestationRe
 
 fn grants(vault: &Vault, request: AttestationRequest) -> bool {
     vault.permit_attestations(LATE, &[request])[0].is_ok()
+}
+
+impl Vault {
+    fn sign_sync_messages(
+        &self,
+        slot: Slot,
+        head: Root,
+        signers: &[SignerId],
+    ) -> Vec<Result<ShareSignature, SignRefusal>> {
+        let request = |&signer| Request { signer, slot, object: Signable::SyncMessage(head) };
+        self.sign(slot, &signers.iter().map(request).collect::<Vec<_>>())
+    }
 }
 
 const LATE: Slot = Slot(1_000_000);

@@ -1,14 +1,11 @@
 //! Shares that come, go and return.
 
 use types::rules::NetworkRules;
-use types::{Epoch, Slot};
+use types::{Epoch, Signable, Slot};
 
 use super::{LATE, armed, attestation, open, share, signer};
-use crate::rules::is_slashable_pair;
-use crate::{
-    LoadReason, NonSlashable, NonSlashableRequest, PendingExit, SecretShare, SignRefusal, Vault,
-    WatermarkFloor,
-};
+use crate::rules::{VoteEpochs, is_slashable_pair};
+use crate::{LoadReason, PendingExit, Request, SecretShare, SignRefusal, Vault, WatermarkFloor};
 
 fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
@@ -56,7 +53,7 @@ fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_attestation
     let network = NetworkRules::builtin("mainnet").unwrap();
     let floor = WatermarkFloor::for_new_share(&network, Epoch(10), Slot(320), Some(Epoch(8)));
     vault.load_shares(vec![share(1)], floor, LoadReason::Anew).unwrap();
-    assert!(is_slashable_pair((Epoch(9), Epoch(10)), (Epoch(8), Epoch(11))));
+    assert!(is_slashable_pair(VoteEpochs::new(Epoch(9), Epoch(10)), VoteEpochs::new(Epoch(8), Epoch(11))));
     assert!(!attests(&vault, 1, 8, 11));
 }
 
@@ -78,9 +75,9 @@ fn an_exit_is_not_signed_under_the_next_registration() {
     let exit = |signer| {
         let exit =
             types::beacon::VoluntaryExit { epoch: Epoch(11), validator_index: types::ValidatorIndex(77) };
-        NonSlashableRequest { signer, slot, object: NonSlashable::Exit(exit) }
+        Request { signer, slot, object: Signable::Exit(exit) }
     };
-    let signed = vault.sign_non_slashable(&signers.map(exit));
+    let signed = vault.sign(LATE, &signers.map(exit));
     assert_eq!(signed[0], Err(SignRefusal::NotRequested));
     assert!(signed[1].is_ok(), "of a validator that stayed");
 }

@@ -11,10 +11,13 @@ use types::beacon::{
     AttestationData, AttestationElectra, ContributionAndProof, SyncAggregatorSelectionData,
     SyncCommitteeContribution, ValidatorRegistration, VoluntaryExit,
 };
-use types::{Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex};
+use types::{
+    Checkpoint, CommitteeIndex, Epoch, Root, Signable, SignatureBytes, Slot, ValidatorIndex,
+    VersionedAggregate,
+};
 
 use super::{armed, secret, signer};
-use crate::{NonSlashable, NonSlashableRequest, PendingExit, ShareSignature, SignRefusal};
+use crate::{PendingExit, Request, ShareSignature, SignRefusal};
 
 /// In Deneb.
 const SLOT: Slot = Slot(4500 * 32 + 3);
@@ -25,8 +28,8 @@ const AGGREGATOR: ValidatorIndex = ValidatorIndex(9);
 const SIGNATURE: SignatureBytes = SignatureBytes([0x11; 96]);
 const PROOF: SignatureBytes = SignatureBytes([0x22; 96]);
 
-fn request(number: u8, slot: Slot, object: NonSlashable) -> NonSlashableRequest {
-    NonSlashableRequest { signer: signer(number), slot, object }
+fn request(number: u8, slot: Slot, object: Signable) -> Request {
+    Request { signer: signer(number), slot, object }
 }
 
 fn attestation(slot: Slot) -> AttestationData {
@@ -40,34 +43,32 @@ fn attestation(slot: Slot) -> AttestationData {
     }
 }
 
-fn aggregate() -> NonSlashable {
+fn aggregate() -> Signable {
     let aggregate = Attestation {
         aggregation_bits: BitList::with_capacity(0).unwrap(),
         data: attestation(SLOT),
         signature: SIGNATURE,
     };
-    NonSlashable::Aggregate(Box::new(AggregateAndProof {
-        aggregator_index: AGGREGATOR,
-        aggregate,
-        selection_proof: PROOF,
-    }))
-}
-
-fn aggregate_electra() -> NonSlashable {
-    let aggregate = AttestationElectra {
-        aggregation_bits: BitList::with_capacity(0).unwrap(),
-        data: attestation(LATER),
-        signature: SIGNATURE,
-        committee_bits: BitVector::new(),
-    };
-    NonSlashable::AggregateElectra(Box::new(AnyAggregateAndProof::Mainnet(AggregateAndProofElectra {
+    Signable::Aggregate(VersionedAggregate::Phase0(Box::new(AggregateAndProof {
         aggregator_index: AGGREGATOR,
         aggregate,
         selection_proof: PROOF,
     })))
 }
 
-fn contribution() -> NonSlashable {
+fn aggregate_electra() -> Signable {
+    let aggregate = AttestationElectra {
+        aggregation_bits: BitList::with_capacity(0).unwrap(),
+        data: attestation(LATER),
+        signature: SIGNATURE,
+        committee_bits: BitVector::new(),
+    };
+    Signable::Aggregate(VersionedAggregate::Electra(Box::new(AnyAggregateAndProof::Mainnet(
+        AggregateAndProofElectra { aggregator_index: AGGREGATOR, aggregate, selection_proof: PROOF },
+    ))))
+}
+
+fn contribution() -> Signable {
     let contribution = SyncCommitteeContribution {
         slot: SLOT,
         beacon_block_root: Root::repeat_byte(5),
@@ -75,7 +76,7 @@ fn contribution() -> NonSlashable {
         aggregation_bits: BitVector::new(),
         signature: SIGNATURE,
     };
-    NonSlashable::Contribution(Box::new(AnyContributionAndProof::Mainnet(ContributionAndProof {
+    Signable::Contribution(Box::new(AnyContributionAndProof::Mainnet(ContributionAndProof {
         aggregator_index: AGGREGATOR,
         contribution,
         selection_proof: PROOF,
@@ -83,8 +84,8 @@ fn contribution() -> NonSlashable {
 }
 
 /// The example of builder-specs, on a chain whose genesis version is 00000000.
-pub(super) fn registration() -> NonSlashable {
-    NonSlashable::Registration(ValidatorRegistration {
+pub(super) fn registration() -> Signable {
+    Signable::Registration(ValidatorRegistration {
         fee_recipient: "535953b5a6040074948cf185eaa7d2abbd66808f".parse().unwrap(),
         gas_limit: 30_000_000,
         timestamp: 1_616_508_000,
@@ -103,17 +104,17 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
     let examples = [
         (
             SLOT,
-            NonSlashable::Randao(Epoch(4500)),
+            Signable::Randao(Epoch(4500)),
             "f1278b574c7082aeb63edca13f80c320e5f04f943a3fd29bc99be0adc96c0a6a",
         ),
         (
             SLOT,
-            NonSlashable::SlotSelection(SLOT),
+            Signable::SlotSelection(SLOT),
             "87268e306c3f54a6557669b6895540e6828e07df8219cd98559382580d13d695",
         ),
         (
             SLOT,
-            NonSlashable::SyncSelection(selection),
+            Signable::SyncSelection(selection),
             "271716f90e36263e5ffb5cac30ae1bc1c3de2576611a57556a2227fd67497ed5",
         ),
         (SLOT, aggregate(), "f087d9269eccac4524028758a33cc0a1764462f17f0a7e811cca94310f8b2927"),
@@ -125,7 +126,7 @@ fn each_kind_is_signed_over_the_root_of_its_domain() {
         let root: Root = root.parse().unwrap();
         let expected = ShareSignature { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
         assert_eq!(
-            vault.sign_non_slashable(&[request(1, slot, object.clone())]),
+            vault.sign(super::LATE, &[request(1, slot, object.clone())]),
             [Ok(expected)],
             "{object:?}"
         );
@@ -139,14 +140,13 @@ fn an_exit_is_signed_under_capella_and_a_registration_under_genesis_whatever_the
     let asked = PendingExit { slot: SLOT, validator: signer(1).validator };
     assert!(vault.put_exit(asked).unwrap());
     let exit = VoluntaryExit { epoch: Epoch(4500), validator_index: ValidatorIndex(77) };
-    let root_at =
-        |slot, object| vault.sign_non_slashable(&[request(1, slot, object)]).remove(0).unwrap().root;
+    let root_at = |slot, object| vault.sign(super::LATE, &[request(1, slot, object)]).remove(0).unwrap().root;
     let expected: Root = "1f0ab415823a83d6f405225862c098ffeefab146ed06545c8489e39b0174e40e".parse().unwrap();
     for slot in [Slot(0), SLOT, LATER] {
-        assert_eq!(root_at(slot, NonSlashable::Exit(exit)), expected);
+        assert_eq!(root_at(slot, Signable::Exit(exit)), expected);
         assert_eq!(root_at(slot, registration()), root_at(Slot(0), registration()));
     }
-    assert_ne!(root_at(SLOT, NonSlashable::Randao(Epoch(1))), root_at(LATER, NonSlashable::Randao(Epoch(1))));
+    assert_ne!(root_at(SLOT, Signable::Randao(Epoch(1))), root_at(LATER, Signable::Randao(Epoch(1))));
 }
 
 #[test]
@@ -157,22 +157,51 @@ fn a_batch_is_answered_in_order_and_needs_no_record() {
     // Enough of one root to share its hash, others in between, and shares that are not there.
     let object = |number: u8| {
         if number.is_multiple_of(4) {
-            NonSlashable::Randao(Epoch(u64::from(number)))
+            Signable::Randao(Epoch(u64::from(number)))
         } else {
-            NonSlashable::SlotSelection(SLOT)
+            Signable::SlotSelection(SLOT)
         }
     };
     let requests: Vec<_> = (1..=12).map(|number| request(number, SLOT, object(number))).collect();
-    let signed = vault.sign_non_slashable(&requests);
+    let signed = vault.sign(super::LATE, &requests);
     for (number, (request, answer)) in (1..).zip(requests.iter().zip(&signed)) {
         if number > 9 {
             assert_eq!(*answer, Err(SignRefusal::NotArmed));
             continue;
         }
-        let alone = vault.sign_non_slashable(std::slice::from_ref(request));
+        let alone = vault.sign(super::LATE, std::slice::from_ref(request));
         assert_eq!(*answer, alone[0]);
         let signed = answer.unwrap();
         assert_eq!(signed.signature, bls::sign(&secret(number), signed.root));
     }
     assert_eq!(vault.history_version().generation, generation, "nothing to record");
+}
+
+#[test]
+fn attestations_and_blocks_among_other_messages_need_a_permit() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = armed(folder.path(), 2);
+    let vote = |head| Signable::Attestation(super::data(9, 11, head));
+    let block = |body| Signable::Block(super::permits::block(352, body).header);
+    let sync = Signable::SyncMessage(Root::ZERO);
+    let requests = [
+        request(1, SLOT, block(1)),
+        request(1, SLOT, sync.clone()),
+        request(1, SLOT, vote(1)),
+        request(1, SLOT, block(2)),
+        request(1, LATER, sync),
+        request(1, SLOT, vote(2)),
+        request(2, SLOT, vote(2)),
+    ];
+    let answers = vault.sign(super::LATE, &requests);
+    assert_eq!(answers.len(), requests.len());
+    for (place, (request, answer)) in requests.iter().zip(answers).enumerate() {
+        if [3, 5].contains(&place) {
+            assert!(matches!(answer, Err(SignRefusal::Slashable(_))), "{place}: {answer:?}");
+        } else {
+            let signed = answer.unwrap();
+            assert_eq!(signed.signer, request.signer, "{place}");
+            assert_eq!(signed.root, request.signing_root(vault.chain()), "{place}");
+        }
+    }
 }

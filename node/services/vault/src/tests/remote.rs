@@ -9,8 +9,8 @@ use types::beacon::BeaconBlockHeader;
 
 use super::*;
 use crate::{
-    EncryptedShare, Message, NonSlashableRequest, PendingSignatures, RemoteSigning, Request, SignRefusal,
-    SigningIo, SigningIoTimer, Watermarks,
+    EncryptedShare, PendingSignatures, RemoteSigning, Request, SignRefusal, SigningIo, SigningIoTimer,
+    Watermarks,
 };
 
 /// Signs whatever it is asked, with the number of the validator.
@@ -108,15 +108,13 @@ fn only_a_signer_with_a_history_is_asked_before_the_record_is_on_disk() {
 fn a_signed_message_raises_its_own_watermarks_and_lowers_none() {
     let watermarks =
         |source, target, slot| Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
-    let block = |slot| Message::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
+    let block = |slot| Signable::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
     let before = watermarks(9, 10, 320);
-    assert_eq!(
-        Message::Attestation(data(10, 12, 1)).watermarks_after_signing(before),
-        watermarks(10, 12, 320)
-    );
-    assert_eq!(block(321).watermarks_after_signing(before), watermarks(9, 10, 321));
-    for message in [Message::Attestation(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
-        assert_eq!(message.watermarks_after_signing(before), before);
+    let after = |object| Request { signer: signer(1), slot: LATE, object }.watermarks_after_signing(before);
+    assert_eq!(after(Signable::Attestation(data(10, 12, 1))), watermarks(10, 12, 320));
+    assert_eq!(after(block(321)), watermarks(9, 10, 321));
+    for object in [Signable::Attestation(data(3, 4, 1)), block(5), Signable::SyncMessage(Root::ZERO)] {
+        assert_eq!(after(object), before);
     }
 }
 
@@ -142,7 +140,7 @@ fn waits_for_the_disk_and_the_signer_are_timed_except_for_registrations() {
     assert_eq!(waits(), [SigningIo::History, SigningIo::Remote]);
     assert!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)])[0].is_ok());
     assert_eq!(waits(), [SigningIo::Remote]);
-    let request = NonSlashableRequest { signer: signer(1), slot: LATE, object: objects::registration() };
-    assert!(vault.sign_non_slashable(&[request])[0].is_ok());
+    let request = Request { signer: signer(1), slot: LATE, object: objects::registration() };
+    assert!(vault.sign(LATE, &[request])[0].is_ok());
     assert_eq!(waits(), []);
 }

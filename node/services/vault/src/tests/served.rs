@@ -7,7 +7,7 @@ use store::faulty_disk::FaultyDisk;
 
 use super::*;
 use crate::{
-    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Message, Request, Session, ShareSignature, SignRefusal,
+    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Request, Session, ShareSignature, SignRefusal,
     SignerVault, Watermarks, interchange,
 };
 
@@ -22,12 +22,12 @@ fn load(session: &Session, now: Slot, share: SecretShare) {
     assert_eq!(session.load(now, vec![(share, Watermarks::default())]).unwrap(), [signer]);
 }
 
-fn sign(session: &Session, signer: SignerId, message: Message) -> Result<ShareSignature, SignRefusal> {
-    session.sign(LATE, &[Request { signer, message }]).remove(0)
+fn sign(session: &Session, signer: SignerId, object: Signable) -> Result<ShareSignature, SignRefusal> {
+    session.sign(LATE, &[Request { signer, slot: NOW, object }]).remove(0)
 }
 
 fn attests(session: &Session, number: u8, target: u64, block: u8) -> Result<ShareSignature, SignRefusal> {
-    sign(session, signer(number), Message::Attestation(data(9, target, block)))
+    sign(session, signer(number), Signable::Attestation(data(9, target, block)))
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_new_share_gets_the_floor_of_now_and_a_known_one_keeps_its_watermarks() {
     load(&session, NOW, share(1));
     assert!(matches!(attests(&session, 1, 10, 1), Err(SignRefusal::Slashable(_))));
     load(&session, Slot(11 * 32), share(1));
-    let root = Message::Attestation(data(9, 11, 1)).signing_root(&chain(7));
+    let root = Signable::Attestation(data(9, 11, 1)).signing_root(NOW, &chain(7));
     let signed = ShareSignature { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
     assert_eq!(attests(&session, 1, 11, 1), Ok(signed));
 }
@@ -59,7 +59,7 @@ fn a_share_signs_for_the_validator_of_its_last_load_until_it_is_unloaded() {
     let session = served.open_session(chain(7)).unwrap();
     let renamed = SecretShare { validator: PublicKeyBytes([9; 48]), ..share(1) };
     let signers = [signer(1), renamed.signer()];
-    let signing = || signers.map(|signer| sign(&session, signer, Message::Sync(NOW, Root::ZERO)).is_ok());
+    let signing = || signers.map(|signer| sign(&session, signer, Signable::SyncMessage(Root::ZERO)).is_ok());
     load(&session, NOW, share(1));
     load(&session, NOW, renamed);
     assert_eq!((signing(), served.ready_share_count()), ([false, true], 1));

@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use store::faulty_disk::FaultyDisk;
 use store::{HistoryDb, HistoryTable};
-use types::{CommitteeId, Epoch, Root, RunnerRole, Slot};
+use types::{CommitteeId, Epoch, Root, RunnerRole, Signable, Slot};
 
 use super::{LATE, attestation, chain, floor, grants, share, signer};
-use crate::{HistoryError, LoadError, LoadReason, NonSlashable, NonSlashableRequest, SignRefusal, Vault};
+use crate::{HistoryError, LoadError, LoadReason, Request, SignRefusal, Vault};
 
 #[test]
 fn shares_whose_record_failed_sign_nothing_more() {
@@ -29,9 +29,9 @@ fn shares_whose_record_failed_sign_nothing_more() {
         "not even what was permitted before"
     );
     assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(SignRefusal::Stopped)]);
-    let object = NonSlashable::Randao(Epoch(1));
-    let randao = |number| NonSlashableRequest { signer: signer(number), slot: LATE, object: object.clone() };
-    let signed = vault.sign_non_slashable(&[randao(1), randao(2)]);
+    let object = Signable::Randao(Epoch(1));
+    let randao = |number| Request { signer: signer(number), slot: LATE, object: object.clone() };
+    let signed = vault.sign(LATE, &[randao(1), randao(2)]);
     assert_eq!(signed[0], Err(SignRefusal::Stopped), "nor what cannot be slashed for");
     assert!(signed[1].is_ok());
     let again = vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)]);

@@ -1,8 +1,8 @@
 //! The beacon node of the runner vectors: what it answers, and the root under which it files what it is given.
 
 use anyhow::{Context, Result, anyhow};
-use duty::runner::{Aggregate, Domains, FetchedData, Signable, SignedDutyMessage, Submission};
-use duty::{AnyBeaconVote, AttestationIndex, LocalAttestationData, SignedObject, SigningObject, Watermark};
+use duty::runner::{Aggregate, FetchedData, SignedDutyMessage, Submission};
+use duty::{AnyBeaconVote, AttestationIndex, LocalAttestationData, SignedObject, Watermark};
 use ssz::{BitList, BitVector};
 use tree_hash_derive::TreeHash;
 use types::beacon::gloas::payload::{BlindedEnvelope, ExecutionPayloadEnvelope, ExecutionRequestsGloas};
@@ -12,10 +12,9 @@ use types::beacon::{
     AnyAttestation, AnyContribution, AnyProposedBlock, Attestation, AttestationData, AttestationElectra,
     ProposedBlock, SingleAttestation, SyncCommitteeContribution, SyncCommitteeMessage,
 };
-use types::signing::{BeaconDomainType, signing_root};
 use types::{
-    Address, BeaconFork, BeaconVote, Checkpoint, CommitteeIndex, Decode, Epoch, ForkVersion, List, Mainnet,
-    PresetName, Root, SignatureBytes, Slot, TreeHash,
+    Address, BeaconFork, BeaconVote, Checkpoint, CommitteeIndex, Decode, Domains, Epoch, ForkVersion, List,
+    Mainnet, PresetName, Root, Signable, SignatureBytes, Slot, TreeHash,
 };
 
 use super::env::Env;
@@ -234,32 +233,20 @@ pub(super) fn attestation_index(edition: Edition, slot: Slot) -> AttestationInde
     }
 }
 
-/// What a share signs for this object.
-pub(super) fn root_to_sign(domains: &Domains, object: &SigningObject) -> Root {
-    match object {
-        SigningObject::Attestation(data) => {
-            signing_root(data.tree_hash_root(), domains.domain_for(BeaconDomainType::Attester))
-        }
-        SigningObject::SyncMessage(root) => {
-            signing_root(*root, domains.domain_for(BeaconDomainType::SyncCommittee))
-        }
-    }
-}
-
 /// The root under which the beacon node files this object.
 pub(super) fn submission_root(edition: Edition, object: &SignedObject) -> Result<Root> {
     let SignedObject { duty, object, signature } = object;
-    let data = match object {
-        SigningObject::SyncMessage(root) => {
-            let message = SyncCommitteeMessage {
-                slot: duty.slot,
-                beacon_block_root: *root,
-                validator_index: duty.validator_index,
-                signature: *signature,
-            };
-            return Ok(message.tree_hash_root());
-        }
-        SigningObject::Attestation(data) => *data,
+    if let Signable::SyncMessage(root) = object {
+        let message = SyncCommitteeMessage {
+            slot: duty.slot,
+            beacon_block_root: *root,
+            validator_index: duty.validator_index,
+            signature: *signature,
+        };
+        return Ok(message.tree_hash_root());
+    }
+    let Signable::Attestation(data) = *object else {
+        return Err(anyhow!("a committee duty submits {object:?}"));
     };
     if has_electra(edition, duty.slot) {
         let attestation = SingleAttestation {

@@ -7,17 +7,16 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, ProposalForm, RunnerSetup, SelectionScope,
-    ShareSignRequest, SignTask, Signable, ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, DutySpec, ProposalForm, RunnerSetup, SelectionScope,
+    ShareSignRequest, SignTask, ValueCheckContext,
 };
 use duty::sign_only::SignOnlySetup;
-use duty::{
-    CommitteeSetup, CommonSetup, SignRequest, SigningObject, SigningResult, SigningTask, WithholdReason,
-};
+use duty::{CommitteeSetup, CommonSetup, SignRequest, SigningResult, WithholdReason};
 use qbft::Committee;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
-use types::signing::BeaconDomainType;
-use types::{BeaconRole, CommitteeMember, Epoch, PresetName, SignatureBytes, Slot, ValidatorDuty};
+use types::{
+    BeaconRole, CommitteeMember, Domains, Epoch, PresetName, Signable, SignatureBytes, Slot, ValidatorDuty,
+};
 
 use super::alan;
 use super::beacon::{self, SLOTS_PER_EPOCH};
@@ -113,8 +112,7 @@ impl<'a> Env<'a> {
     pub(super) fn committee_setup(&self, slot: Slot) -> CommitteeSetup {
         CommitteeSetup {
             common: self.common_setup(),
-            attester_domain: self.domains(slot).domain_for(BeaconDomainType::Attester),
-            sync_domain: self.domains(slot).domain_for(BeaconDomainType::SyncCommittee),
+            domains: self.domains(slot),
             attestation_index: beacon::attestation_index(self.archive.edition, slot),
         }
     }
@@ -180,16 +178,14 @@ impl<'a> Env<'a> {
     /// The vault's answer about votes; it refuses an attestation that it would be slashed for.
     pub(super) fn sign_votes(&self, request: &SignRequest) -> Result<Vec<SigningResult>> {
         let refuses = self.slashable.contains(&request.slot);
-        let one = |task: &SigningTask| -> Result<SigningResult> {
-            let (role, refused) = match task.object {
-                SigningObject::Attestation(_) => (BeaconRole::Attester, refuses),
-                SigningObject::SyncMessage(_) => (BeaconRole::SyncCommittee, false),
-            };
+        let one = |task: &SignTask| -> Result<SigningResult> {
+            let is_attestation = task.object.is_slashable();
+            let role = if is_attestation { BeaconRole::Attester } else { BeaconRole::SyncCommittee };
             let secret = self.shares.secret(&self.archive.keys, task.validator)?;
-            let signature = if refused {
+            let signature = if is_attestation && refuses {
                 Err(WithholdReason::Refused)
             } else {
-                Ok(sign(secret, beacon::root_to_sign(&self.domains(request.slot), &task.object)))
+                Ok(sign(secret, self.domains(request.slot).signing_root(&task.object)))
             };
             Ok(SigningResult { validator: task.validator, role, signature })
         };

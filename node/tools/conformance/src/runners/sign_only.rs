@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use anyhow::{Context, Result, bail, ensure};
-use duty::runner::Signable;
 use duty::sign_only::{SignOnlyRunner, default_auth_data};
 use duty::{Effect, Input};
 use serde::Deserialize;
@@ -15,7 +14,8 @@ use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences}
 use types::rules::GasLimitSchedule;
 use types::{
     BeaconRole, ByteList, Decode, Encode, Epoch, List, MsgType, OperatorId, PartialSignatureMessage,
-    PartialSignatureMessages, PartialSignatureType, Root, SignedSsvMessage, Slot, SsvMessage, ValidatorDuty,
+    PartialSignatureMessages, PartialSignatureType, Root, Signable, SignedSsvMessage, Slot, SsvMessage,
+    ValidatorDuty,
 };
 
 use super::beacon::{self, EPOCHS_DIFFER_FROM, SLOTS_PER_EPOCH};

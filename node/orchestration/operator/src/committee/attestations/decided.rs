@@ -12,12 +12,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use duty::{SignRequest, SigningObject, SigningTask};
+use duty::SignRequest;
+use duty::runner::SignTask;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
-use types::{Root, Slot};
+use types::{Root, Signable, Slot};
 
 /// Number of slots for which the decided attestation data are kept. Aggregates are requested in the slot of
 /// their attestations or soon after.
@@ -47,12 +48,10 @@ impl DecidedAttestations {
     /// Stores the attestation data and head block that the committee decided, taking them from its signing
     /// request.
     pub(crate) fn record(&self, request: &SignRequest) {
-        let is_attestation = |task: &&SigningTask| matches!(task.object, SigningObject::Attestation(_));
+        let is_attestation = |task: &&SignTask| matches!(task.object, Signable::Attestation(_));
         let Some(task) = request.tasks.iter().find(is_attestation).or(request.tasks.last()) else { return };
-        let (attestation, head) = match task.object {
-            SigningObject::Attestation(data) => (Some(data), data.beacon_block_root),
-            SigningObject::SyncMessage(head) => (None, head),
-        };
+        let Some(head) = task.object.head_block_root() else { return };
+        let attestation = if let Signable::Attestation(data) = task.object { Some(data) } else { None };
         let mut by_slot = self.by_slot.lock();
         by_slot.insert(request.slot, DecidedAttestation { attestation, head, ended: None });
         while by_slot.len() > MAX_SLOTS {

@@ -76,12 +76,12 @@ impl Context {
     /// another block shows that the slot has two, and the operators are likelier to agree on one later.
     async fn wait_for_whole_payload(&self, slot: Slot) -> PayloadAnswer {
         loop {
-            if self.guards.heads.has_block_at(slot) {
+            if self.monitors.heads.has_block_at(slot) {
                 let answer = self.ask_for_payload_data(slot).await;
                 if let Ok(Some(data)) = answer.result
                     && data.payload_present
                     && data.blob_data_available
-                    && self.guards.heads.block_at(slot) == Some(data.beacon_block_root)
+                    && self.monitors.heads.block_at(slot) == Some(data.beacon_block_root)
                 {
                     return answer;
                 }

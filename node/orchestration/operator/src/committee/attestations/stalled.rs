@@ -28,7 +28,7 @@ impl EffectExecutor {
             && context.beacon.slot_of(attested).is_none()
             && context.is_head_stuck_at(head, members, &self.decided)
             // Not being silent is too little, since that takes many slots to show.
-            && context.guards.quorums.has_sent_since(self.committee, next_leader, last_duty);
+            && context.monitors.quorums.has_sent_since(self.committee, next_leader, last_duty);
         is_withheld.then_some(head)
     }
 }

@@ -101,7 +101,7 @@ impl Context {
     /// change earlier or later than this node, and other clients tell their beacon nodes the current one.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
-        let former = self.guards.recipients.recipients_since(own.owner, slot.saturating_sub(window));
+        let former = self.monitors.recipients.recipients_since(own.owner, slot.saturating_sub(window));
         let coming =
             self.freshness.pending_fee_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
         let mut others: BTreeSet<_> = coming.map(|(_, recipient)| recipient).chain(former).collect();
@@ -125,7 +125,7 @@ impl Context {
     /// Checks `parent`, the parent of a block proposed in `slot`, against the heads that our beacon nodes
     /// have reported. Returns why it looks wrong, or `None` if it is plausible.
     pub(crate) fn check_block_parent(&self, parent: Root, slot: Slot) -> Option<BlockObjection> {
-        match self.guards.heads.check_parent(parent, slot) {
+        match self.monitors.heads.check_parent(parent, slot) {
             ParentCheck::Plausible => None,
             ParentCheck::Old => Some(BlockObjection::OldParent),
             ParentCheck::Unknown => Some(BlockObjection::UnknownParent),

@@ -128,7 +128,7 @@ impl BlockFetcher<'_> {
     /// Counts and logs that our beacon node's block pays `paid`, and has the fee recipients sent again.
     fn report_wrong_recipient(&self, own: &OwnValidator, paid: Address) {
         let Self { context, scope, slot, .. } = *self;
-        context.guards.report_wrong_recipient(
+        context.monitors.report_wrong_recipient(
             own.public_key,
             slot,
             context.wanted_fee_recipient(own, slot),
@@ -173,7 +173,7 @@ impl BlockFetcher<'_> {
         let is_undecided = || !is_decided.load(Ordering::Relaxed);
         // A head event for this slot suggests that the other operators have published the block, and we
         // missed their messages. It stops only the retries, because one faulty beacon node can send it.
-        let should_retry = || is_undecided() && !context.guards.heads.has_block_at(slot);
+        let should_retry = || is_undecided() && !context.monitors.heads.has_block_at(slot);
         while is_undecided() && unix_millis() < clock.at(slot, clock.times().block_requests_until()) {
             let elapsed = clock.time_into(slot);
             let (boost, builders) = match origin {
@@ -187,7 +187,7 @@ impl BlockFetcher<'_> {
                 fee_recipient: own.map(|own| context.wanted_fee_recipient(own, slot)),
                 wait: times.best_block_wait(elapsed),
                 last_resort: times.local_fallback(elapsed),
-                oldest_parent: context.guards.heads.oldest_parent(slot),
+                oldest_parent: context.monitors.heads.oldest_parent(slot),
                 ..BlockRequest::new(slot, randao)
             };
             match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {

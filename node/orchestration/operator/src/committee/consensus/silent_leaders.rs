@@ -59,10 +59,11 @@ impl SlotLeaders {
         }
         let committee = Arc::clone(context.directory.load().committee(committee)?);
         let own = context.identity.id;
-        let mut silent = context.guards.quorums.silent_operators(&committee, context.clock.slot());
+        let mut silent = context.monitors.quorums.silent_operators(&committee, context.clock.slot());
         silent.retain(|operator| *operator != own);
         let fork = context.clock.rules().network.fork_at(slot);
-        let others_skip = context.guards.quorums.others_skip_offline_leaders(committee.id, *silent.first()?);
+        let others_skip =
+            context.monitors.quorums.others_skip_offline_leaders(committee.id, *silent.first()?);
         Some(Self { committee, fork, slot, own, silent, others_skip })
     }
 
@@ -143,7 +144,7 @@ impl Context {
     pub(crate) fn silent_operators(&self, committee: CommitteeId) -> Vec<OperatorId> {
         let directory = self.directory.load();
         let Some(committee) = directory.committee(committee) else { return Vec::new() };
-        self.guards.quorums.silent_operators(committee, self.clock.slot())
+        self.monitors.quorums.silent_operators(committee, self.clock.slot())
     }
 }
 
@@ -181,7 +182,7 @@ impl EffectExecutor {
         if run.id.role() != RunnerRole::Committee {
             return;
         }
-        let (clock, quorums, slot) = (&self.context.clock, &self.context.guards.quorums, run.id.slot);
+        let (clock, quorums, slot) = (&self.context.clock, &self.context.monitors.quorums, run.id.slot);
         quorums.record_decision(self.committee, slot);
         if run.skipped >= Round::FIRST {
             let millis = unix_millis().saturating_sub(clock.slot_start_ms(slot));

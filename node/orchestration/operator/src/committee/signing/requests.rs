@@ -13,23 +13,24 @@ use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
 use crate::committee::{Context, DutyId, DutyRun, EffectExecutor, ScheduledDuty, WeakMailbox};
-use crate::safety::doppelganger::doppelganger_gated_role;
+use crate::safety::signing_guards::guarded_role;
 use crate::state::urgency::{Urgency, Work};
 
 impl EffectExecutor {
     /// Requests the partial signatures for a decided beacon vote, in one batch with other committees.
-    pub(crate) fn sign_committee_duty(&self, run: &mut DutyRun, request: SignRequest) {
+    pub(crate) fn sign_committee_duty(&self, run: &mut DutyRun, mut request: SignRequest) {
         self.decided.record(&request);
+        let followed = run.duty.followed.withhold_attestations(&mut request);
         run.is_signing = true;
         let DutyRun { id: DutyId { slot, .. }, scope, duty: ScheduledDuty { rank, .. }, .. } = *run;
         let signers = Arc::clone(&run.duty.signers);
         let mut reservation = run.reservations.signing.take();
         self.spawn_input_task(run.id, |context| async move {
-            if context.signer.has_optimistic_block(&request) {
+            if context.signer.guards.has_optimistic_block(&request.tasks) {
                 // Release our reservation in the signing batch, so that other committees do not wait while
                 // the execution client verifies our head block.
                 reservation = None;
-                context.signer.wait_until_not_optimistic(&request).await;
+                context.signer.guards.wait_for_verification(&request.tasks).await;
             }
             let began = Instant::now();
             let job = (signers, request);
@@ -47,7 +48,7 @@ impl EffectExecutor {
             for one in &signed {
                 record_refusal(&context, slot, (one.validator, one.role), &one.signature);
             }
-            Some(Input::CommitteeDutySigned(signed))
+            Some(Input::CommitteeDutySigned([signed, followed].concat()))
         });
     }
 
@@ -62,11 +63,8 @@ impl EffectExecutor {
         self.spawn_input_task(id, |context| async move {
             let stage = request.stage;
             let urgency = Urgency::of(id.role(), Work::Signatures(stage), rank);
-            let duties: Vec<_> = request
-                .tasks
-                .iter()
-                .map(|task| (task.validator, doppelganger_gated_role(&task.object)))
-                .collect();
+            let duties: Vec<_> =
+                request.tasks.iter().map(|task| (task.validator, guarded_role(&task.object))).collect();
             let objects: Option<Vec<_>> =
                 is_sign_only.then(|| request.tasks.iter().map(|task| task.object.clone()).collect());
             let began = Instant::now();

@@ -1,9 +1,9 @@
 //! While there is time, a request whose answer may come a moment later is made again.
 
 use beacon::{AttesterDuties, AttesterDuty, ProposerDuties};
+use duty::SignedObject;
 use duty::collector::SignatureId;
-use duty::runner::{FetchRequest, FetchedData, Signable, SignedDutyMessage};
-use duty::{SignedObject, SigningObject};
+use duty::runner::{FetchRequest, FetchedData, SignedDutyMessage};
 use futures::FutureExt;
 use futures::future::join_all;
 use test_support::beacon_node::{
@@ -13,7 +13,7 @@ use test_support::beacon_node::{
 use types::beacon::AttestationData;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::gloas::preferences::ProposerPreferences;
-use types::{Address, SignatureBytes};
+use types::{Address, Signable, SignatureBytes};
 
 use super::redirected::{read, scheduler};
 use super::submitted::in_form_of_electra;
@@ -81,7 +81,7 @@ fn served(data: PayloadAttestationData) -> Answer {
 }
 
 fn see_block(world: &World, root: Root) {
-    world.context.guards.heads.insert(RecentHead { slot: world.slot, root, is_timely: true });
+    world.context.monitors.heads.insert(RecentHead { slot: world.slot, root, is_timely: true });
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -200,8 +200,8 @@ async fn attestations_and_sync_messages_are_submitted_until_they_are_accepted() 
     let (world, node) = world_at(0, &TO_GLOAS[..5]).await;
     let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
     for (role, object, path) in [
-        (BeaconRole::Attester, SigningObject::Attestation(data), PATH_ATTESTATIONS),
-        (BeaconRole::SyncCommittee, SigningObject::SyncMessage(BLOCK), PATH_SYNC_MESSAGES),
+        (BeaconRole::Attester, Signable::Attestation(data), PATH_ATTESTATIONS),
+        (BeaconRole::SyncCommittee, Signable::SyncMessage(BLOCK), PATH_SYNC_MESSAGES),
     ] {
         node.then(path, hiccups());
         let duty = ValidatorDuty::without_committee(role, public(50), VALIDATOR, world.slot);

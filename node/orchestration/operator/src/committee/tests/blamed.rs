@@ -20,7 +20,7 @@ fn results(world: &World, reason: FailureReason) -> DutyOutcomes {
     let (context, next) = (&world.context, world.slot.next());
     context.record_committee_duty_result(world.slot, id(), DutyEnd::Failed(reason));
     context.record_committee_duty_result(next, id(), DutyEnd::Failed(FailureReason::OwnValueRefused));
-    context.guards.results.summarise(next, 8)
+    context.monitors.results.summarise(next, 8)
 }
 
 fn slow(world: &World, reason: FailureReason) -> Option<Party> {
@@ -62,7 +62,7 @@ async fn the_party_that_keeps_a_signature_waiting_is_named() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_process_is_named() {
     let world = heard(2).await;
-    world.context.guards.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
+    world.context.monitors.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     assert_eq!(slow(&world, FailureReason::NotDecided), Some(Party::Cpu));
 }
 

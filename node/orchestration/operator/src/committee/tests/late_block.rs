@@ -121,7 +121,7 @@ async fn a_head_event_for_the_slot_stops_the_retries_but_not_the_first_request()
     let (is_decided, note) = (&AtomicBool::new(false), &|said: &str| panic!("recorded: {said}"));
     for root in (1..).take(SLOTS).map(Root::repeat_byte) {
         let slot = world.context.clock.slot().next();
-        world.context.guards.heads.insert(RecentHead { slot, root, is_timely: true });
+        world.context.monitors.heads.insert(RecentHead { slot, root, is_timely: true });
         let fetch = BlockFetcher { context: &world.context, scope, slot, randao: RANDAO, is_decided, note };
         assert!(fetch.fetch_best_block(None).await.is_none());
         if !node.seen(BLOCKS).is_empty() {

@@ -43,7 +43,7 @@ impl Scene {
             .registry
             .send_modify(|status| status.block_time = Some(context.clock.slot_start_ms(slot) / 1_000));
         for (back, root) in [(2, BEFORE_HEAD), (1, HEAD)] {
-            context.guards.heads.insert(RecentHead {
+            context.monitors.heads.insert(RecentHead {
                 slot: slot.saturating_sub(back),
                 root,
                 is_timely: true,
@@ -201,7 +201,7 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
         // It was the owner's an epoch ago.
         |scene| {
             let (context, former) = (&scene.world.context, [(Address::repeat_byte(2), WRONG_RECIPIENT)]);
-            context.guards.recipients.update(
+            context.monitors.recipients.update(
                 &context.directory.load(),
                 &former,
                 scene.scope.slot.saturating_sub(8),

@@ -3,8 +3,9 @@
 
 use beacon::{Validator, ValidatorStatus};
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage};
+use duty::runner::SignedDutyMessage;
 use registry::{BlockRef, ExitRequest};
+use types::Signable;
 use types::beacon::VoluntaryExit;
 
 use super::registered::{own_validator, set_liquidated};

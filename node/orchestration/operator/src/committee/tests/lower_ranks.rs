@@ -124,10 +124,10 @@ impl Joined {
                 slot,
             );
             context.ledger.schedule(context.clock.rules().network.epoch_of(slot), committee, &[duty]);
-            context.guards.quorums.record_duty(committee, slot);
+            context.monitors.quorums.record_duty(committee, slot);
             if is_submitted {
-                context.guards.quorums.mark_seen(committee, &members(), slot);
-                context.guards.quorums.record_decision(committee, slot);
+                context.monitors.quorums.mark_seen(committee, &members(), slot);
+                context.monitors.quorums.record_decision(committee, slot);
                 context.ledger.end_duty(
                     slot,
                     ValidatorIndex(index),
@@ -146,10 +146,10 @@ impl Joined {
             rules: &context.clock.rules().network,
             directory: &context.directory.load(),
             statuses: &context.statuses,
-            quorums: &context.guards.quorums,
+            quorums: &context.monitors.quorums,
             ledger: &context.ledger,
         };
-        context.guards.committees.update_health(sources, self.world.slot.saturating_sub(ago));
+        context.monitors.committees.update_health(sources, self.world.slot.saturating_sub(ago));
         self.overview().status().committee_problems().iter().map(health::Reason::code).collect()
     }
 
@@ -168,7 +168,8 @@ impl Joined {
             journal: context.journal.clone(),
             log: DutyLog::open(tempfile::tempdir_in(&self.world._data_dir).unwrap().keep().as_path())
                 .unwrap(),
-            guards: Arc::clone(&context.guards),
+            monitors: Arc::clone(&context.monitors),
+            doppelganger: context.doppelganger.clone(),
             freshness: context.freshness.clone(),
             verdicts: Default::default(),
             drops: DropCounters::default(),
@@ -201,14 +202,14 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
     use health::Code::{CommitteeNoQuorum, NoCommitteeWorks};
     let mut joined = Joined::new().await;
     let (context, now) = (Arc::clone(&joined.world.context), joined.world.slot);
-    let theirs = |ago| context.guards.quorums.record_duty(joined.theirs, now.saturating_sub(ago));
+    let theirs = |ago| context.monitors.quorums.record_duty(joined.theirs, now.saturating_sub(ago));
     [20, 19].into_iter().for_each(theirs);
     assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
     joined.attested(11, [true, false]).await;
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
     assert_eq!(joined.overview().committee_health().1.get(joined.theirs).unwrap().owners, [STRANGER]);
     context.record_committee_duty_result(now, joined.theirs, DutyEnd::Failed(FailureReason::NoProposal));
-    assert_eq!(context.guards.results.summarise(now, 8).judged, 0, "its failures say nothing of the node");
+    assert_eq!(context.monitors.results.summarise(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {
         joined.attested(ago, [false, false]).await;
     }
@@ -228,7 +229,7 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
     joined.overview().set_muted_committees(Arc::new([id(), joined.theirs].into()));
     assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
     context.record_committee_duty_result(now, id(), DutyEnd::Failed(FailureReason::NoProposal));
-    assert_eq!(context.guards.results.summarise(now, 8).judged, 0);
+    assert_eq!(context.monitors.results.summarise(now, 8).judged, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -242,7 +243,7 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
             &DutyRun::new(joined.theirs, duty),
             DutyEnd::Failed(FailureReason::NoProposal),
         );
-        assert_eq!(world.context.guards.results.summarise(world.slot, 8).judged, u64::from(!is_working));
+        assert_eq!(world.context.monitors.results.summarise(world.slot, 8).judged, u64::from(!is_working));
     }
 }
 
@@ -309,8 +310,8 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         let mut run = DutyRun::new(id(), ScheduledDuty { rank, ..Attester::new(world, 0).assignment(world) });
         let data =
             types::beacon::AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
-        let object = duty::SigningObject::Attestation(data);
-        let tasks = vec![duty::SigningTask { public_key: public(60), validator: unarmed, object }];
+        let object = types::Signable::Attestation(data);
+        let tasks = vec![duty::runner::SignTask { public_key: public(60), validator: unarmed, object }];
         let request = duty::SignRequest { slot: world.slot, tasks };
         world
             .committee
@@ -318,7 +319,7 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
             .run_effect(&mut run, Effect::SignCommitteeDuty(request), InputOrigin::default())
             .await;
         world.inbox.recv().await.unwrap();
-        let failed = world.context.guards.results.summarise(world.slot, 8).failed_here;
+        let failed = world.context.monitors.results.summarise(world.slot, 8).failed_here;
         assert_eq!(failed, u64::from(rank == PriorityTier::Established), "{rank:?}");
     }
 }
@@ -334,8 +335,7 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
             let now = joined.overview().clock.epoch();
             watch.lock().update(now, &[7, 8].map(ValidatorIndex).map(candidate));
             cleared.into_iter().for_each(|index| watch.lock().record_quorum(ValidatorIndex(index), now));
-            let status =
-                Overview { guards: Arc::new(MonitorState::new(watch)), ..joined.overview() }.status();
+            let status = Overview { doppelganger: watch, ..joined.overview() }.status();
             let report = health::judge(status.readiness_problems(3), health::Role::Operator);
             assert_eq!(
                 (

@@ -79,11 +79,11 @@ use crate::committee::signing::signer::DutySigner;
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::monitor::state::MonitorState;
 use crate::pool::CryptoPool;
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::identity::OperatorIdentity;
+use crate::safety::signing_guards::SigningGuards;
 use crate::state::directory::RegistrySnapshot;
 use crate::state::exits::ExitTracker;
 use crate::state::registrations::RegistrationCache;
@@ -99,6 +99,13 @@ pub(crate) fn nobody() -> String {
         socket
     });
     format!("http://{}", HELD.local_addr().unwrap())
+}
+
+/// A client whose only beacon node never answers.
+pub(crate) fn unreachable_beacon() -> BeaconNodes {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let settings = Settings::new(vec![nobody()], Duration::from_secs(3));
+    BeaconNodes::start(&settings, Expectations::default()).unwrap()
 }
 
 const MEMBERS: [u64; 4] = [1, 2, 3, 4];
@@ -230,9 +237,15 @@ impl World {
         let ledger = Arc::new(Ledger::new(Some(own), Arc::clone(&directory), Arc::clone(&clock)));
         let vault = Arc::new(vault);
         let (registry, freshness) = registry_synced_to(&rules, Some(unix_millis() / 1_000));
-        let signer =
-            DutySigner::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
-                .with_validator_owners(Arc::clone(&directory));
+        let guards = SigningGuards::new(
+            Arc::clone(&clock),
+            beacon.clone(),
+            Arc::clone(&vault),
+            Arc::clone(&directory),
+            freshness.clone(),
+            watch.clone(),
+        );
+        let signer = DutySigner::new(guards, None);
         let (aggregates, contributions, registering) =
             start_submission_batchers(&beacon, rules.network.times());
         let pool = CryptoPool::start().unwrap();
@@ -280,7 +293,8 @@ impl World {
             statuses: ValidatorStatuses::default(),
             proposals: ProposalConfig::default(),
             skips_silent_leaders: true,
-            guards: Arc::new(MonitorState::new(watch)),
+            monitors: Arc::default(),
+            doppelganger: watch,
             freshness,
             runtime: tokio::runtime::Handle::current(),
         });
@@ -319,8 +333,7 @@ impl World {
                 cut_off: rules.network.timeouts.cutoff_round,
                 keys,
             },
-            attester_domain: rules.beacon.domain(BeaconDomainType::Attester, epoch),
-            sync_domain: rules.beacon.domain(BeaconDomainType::SyncCommittee, epoch),
+            domains: rules.beacon.domains(epoch),
             attestation_index: AttestationIndex::Zero,
         }
     }
@@ -452,7 +465,7 @@ impl World {
 
     /// Lets the committee decide its last duties without a message from `dead`.
     fn decide_without(&self, dead: OperatorId) {
-        let quorums = &self.context.guards.quorums;
+        let quorums = &self.context.monitors.quorums;
         let alive: Vec<_> = members().into_iter().filter(|member| *member != dead).collect();
         for slot in (1..20).rev().map(|age| self.slot.saturating_sub(age)) {
             quorums.record_duty(id(), slot);

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 
 use duty::WithholdReason;
-use duty::runner::{ShareSignRequest, SignTask, Signable};
+use duty::runner::{ShareSignRequest, SignTask};
 use registry::{BlockRef, Move};
+use types::Signable;
 use types::beacon::BeaconBlockHeader;
 
 use super::observed::{assert_withheld, watching};

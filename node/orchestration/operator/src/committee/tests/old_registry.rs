@@ -1,8 +1,9 @@
 //! A registry that is too old: the node follows its committee, and signs nothing that a validator's next
 //! operators may sign too.
 
-use duty::runner::{ShareSignRequest, SignTask, Signable};
+use duty::runner::{ShareSignRequest, SignTask};
 use duty::{Stage, WithholdReason};
+use types::Signable;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AttestationData, BeaconBlockHeader};
 

@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use duty::Stage;
 use duty::collector::SignatureId;
-use duty::runner::Signable;
 use journal::Outcome;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{
-    Address, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes,
-    TreeHash, signing,
+    Address, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, Signable,
+    SignatureBytes, TreeHash, signing,
 };
 
 use super::registered::begin_signing;
@@ -169,7 +168,7 @@ async fn operators_with_another_gas_limit_are_named_and_not_followed() {
     assert!(answer_within(&mut world, Duration::from_millis(500)).await.is_none());
 
     world.committee.open(CommitteeEvent::Tick { slot: slot.next() }).await;
-    let named = world.context.guards.disagreements.all();
+    let named = world.context.monitors.disagreements.all();
     assert_eq!(Vec::from_iter(named.iter().map(|one| one.difference.gas_limit)), [Some(60_000_000); 2]);
     assert_eq!(world.context.ledger.slot_records(slot).unwrap()[0].disagreeing, others);
 }

@@ -113,7 +113,7 @@ async fn an_operator_with_another_gas_limit_is_named_in_the_ledger_and_in_the_st
     }
     let named: Vec<_> = world
         .context
-        .guards
+        .monitors
         .disagreements
         .all()
         .into_iter()

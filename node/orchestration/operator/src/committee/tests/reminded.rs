@@ -1,10 +1,10 @@
 //! What a beacon node may miss or forget is told again.
 
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage};
+use duty::runner::SignedDutyMessage;
 use test_support::beacon_node::Answer;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences, SignedProposerPreferences};
-use types::{Address, SignatureBytes};
+use types::{Address, Signable, SignatureBytes};
 
 use super::duplicate_instance::Believed;
 use super::*;

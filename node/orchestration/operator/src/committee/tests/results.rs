@@ -15,7 +15,7 @@ async fn results(world: &mut World) -> DutyOutcomes {
     let next = world.slot.next();
     world.committee.open(CommitteeEvent::Tick { slot: next }).await;
     assert_eq!(world.context.ledger.duty_counts().failed, 0, "the duty still runs");
-    world.context.guards.results.summarise(next, 8)
+    world.context.monitors.results.summarise(next, 8)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,7 +34,7 @@ async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
     let now = world.context.clock.slot();
     let leaves = duty::DutyEnd::Failed(duty::FailureReason::RegistryTooOld);
     world.context.record_committee_duty_result(now.saturating_sub(1), world.committee.id, leaves);
-    assert_eq!(world.context.guards.results.summarise(now, 8).failed_here, 1);
+    assert_eq!(world.context.monitors.results.summarise(now, 8).failed_here, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -69,7 +69,7 @@ async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one()
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overloaded_node_does_not_blame_the_others() {
     let mut world = World::new().await;
-    world.context.guards.set_cpu_lag(CpuLag { millis: 100, is_strained: true, is_starved: false });
+    world.context.monitors.set_cpu_lag(CpuLag { millis: 100, is_strained: true, is_starved: false });
     run(&mut world).await;
     let results = results(&mut world).await;
     assert_eq!((results.failed_here, results.failed_elsewhere), (1, 0));
@@ -104,7 +104,7 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_starved_node_whose_attestations_fail_gives_up_aggregates_and_keeps_attesting() {
     let world = world_under(AHEAD).await;
-    world.context.guards.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
+    world.context.monitors.set_cpu_lag(CpuLag { millis: 900, is_strained: true, is_starved: true });
     world.context.record_committee_duty_result(
         world.slot.saturating_sub(2),
         id(),

@@ -1,8 +1,9 @@
 //! A leader whose beacon node has stalled leaves the attestations to the next leader.
 
-use duty::{SignRequest, SigningObject, SigningTask};
+use duty::SignRequest;
+use duty::runner::SignTask;
 use test_support::until;
-use types::Decode;
+use types::{Decode, Signable};
 
 use super::*;
 use crate::safety::clock_check::BeaconTimes;
@@ -18,15 +19,15 @@ async fn proposes(unknown_heads: u8, next_leader_heard: Option<u64>) -> bool {
     until("the beacon node has told its head", async || newest().is_some()).await;
     assert!(newest() < Some(world.slot.saturating_sub(2)));
     for age in 1..=unknown_heads {
-        let object = SigningObject::SyncMessage(Root::repeat_byte(age));
-        let tasks = vec![SigningTask { public_key: public(50), validator: VALIDATOR, object }];
+        let object = Signable::SyncMessage(Root::repeat_byte(age));
+        let tasks = vec![SignTask { public_key: public(50), validator: VALIDATOR, object }];
         let slot = world.slot.saturating_sub(age.into());
         world.committee.interpreter.decided.record(&SignRequest { slot, tasks });
     }
     let next_leader = types::leader(SsvFork::Alan, &members(), world.slot, Round(2)).unwrap();
     world.decide_without(next_leader);
     if let Some(age) = next_leader_heard {
-        world.context.guards.quorums.mark_seen(id(), &[next_leader], world.slot.saturating_sub(age));
+        world.context.monitors.quorums.mark_seen(id(), &[next_leader], world.slot.saturating_sub(age));
     }
     let events = [
         world.assignment(),

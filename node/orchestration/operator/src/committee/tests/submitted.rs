@@ -2,12 +2,12 @@
 
 use duty::SubmitError;
 use duty::collector::SignatureId;
-use duty::runner::{Signable, SignedDutyMessage, VersionedAggregate};
+use duty::runner::SignedDutyMessage;
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, Attestation, AttestationData,
     AttestationElectra,
 };
-use types::{Minimal, SignatureBytes};
+use types::{Minimal, Signable, SignatureBytes, VersionedAggregate};
 
 use super::*;
 use crate::committee::submit::submit;

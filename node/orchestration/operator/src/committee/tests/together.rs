@@ -78,7 +78,8 @@ impl Attester {
     /// The partial signature of another operator; a lie is over something else than it says.
     fn part(&self, world: &World, signer: OperatorId, is_lie: bool) -> CommitteeEvent {
         let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
-        let signing_root = vault::Message::Attestation(data).signing_root(world.context.clock.rules());
+        let signing_root =
+            types::Signable::Attestation(data).signing_root(data.slot, world.context.clock.rules());
         let partial_signature =
             bls::sign(&self.shares[&signer], if is_lie { Root::ZERO } else { signing_root });
         let entry =

@@ -2,7 +2,7 @@
 
 use beacon::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, Validator, ValidatorStatus};
 use journal::Outcome;
-use test_support::beacon_node::{PATH_SPEC, spec_with_heze};
+use test_support::beacon_node::{PATH_SPEC, PATH_SYNCING, report, spec_with_heze};
 
 use super::registered::own_validator;
 use super::*;
@@ -22,6 +22,7 @@ pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let node = beacon_node(STRANGER).await;
     node.on(PATH_SPEC, spec_with_heze(heze));
+    node.on(PATH_SYNCING, report(1_000, 0, &[]));
     let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerHandle::default()).await;
     let context = &world.context;
     context.beacon.chain().await.unwrap();

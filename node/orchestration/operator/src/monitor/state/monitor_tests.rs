@@ -51,7 +51,7 @@ pub(crate) async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Send
         beacon,
         statuses,
         directory: Arc::new(ArcSwap::from_pointee(directory)),
-        guards: Arc::new(MonitorState::new(DoppelgangerHandle::new(true))),
+        state: Arc::default(),
         freshness,
         ledger: Arc::default(),
         stopped: Box::new(HashSet::new),
@@ -64,13 +64,10 @@ async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let (monitors, _node, _registry) = monitors(3).await;
     let evidence = BeaconTimes::from_status(&monitors.beacon.status());
     assert_eq!((evidence.newest_block, evidence.clocks.len()), (Some(Slot(97)), 1));
-    let guards = Arc::clone(&monitors.guards);
+    let state = Arc::clone(&monitors.state);
     assert_eq!(monitors.run().now_or_never(), None);
-    assert!(guards.clock_state().exceeds_gossip_disparity());
-    assert_eq!(
-        guards.recipients.recipients_since(RegistrySnapshot::PAYING_OWNER, Slot(100)),
-        [Address::ZERO]
-    );
+    assert!(state.clock_state().exceeds_gossip_disparity());
+    assert_eq!(state.recipients.recipients_since(RegistrySnapshot::PAYING_OWNER, Slot(100)), [Address::ZERO]);
 }
 
 #[tokio::test]
@@ -99,14 +96,14 @@ async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_ha
             monitors.directory.store(Arc::new(directory));
             monitors.update_validator_statuses();
         }
-        assert_eq!(monitors.guards.conditions.removed_validators()[0].cause, cause);
+        assert_eq!(monitors.state.conditions.removed_validators()[0].cause, cause);
     }
 }
 
 #[tokio::test]
 async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
     let ((monitors, _node, _registry), log) = (monitors(0).await, Log::start());
-    let quorums = &monitors.guards.quorums;
+    let quorums = &monitors.state.quorums;
     (80..100).for_each(|slot| quorums.record_duty(COMMITTEE, Slot(slot)));
     let told = [&[][..], &[2], &[3], &[]].map(|heard| {
         quorums.mark_seen(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));

@@ -67,14 +67,14 @@ fn paying(recipient: u8) -> RegistrySnapshot {
 /// Its execution client is behind.
 #[test]
 fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
-    let guards = MonitorState::default();
+    let monitors = MonitorState::default();
     for recipient in [8, 9, 1] {
-        guards.recipients.update(&paying(recipient), &[], Slot(1));
+        monitors.recipients.update(&paying(recipient), &[], Slot(1));
     }
     let named = |number: u64, recipient| {
         let theirs = (OperatorId(number), root_paying(recipient, registration()));
-        guards.report_registration_mismatch(&rules(), &paying(1), Slot(500), theirs, &registration());
-        guards.disagreements.all().into_iter().find(|one| one.operator == theirs.0).unwrap().difference
+        monitors.report_registration_mismatch(&rules(), &paying(1), Slot(500), theirs, &registration());
+        monitors.disagreements.all().into_iter().find(|one| one.operator == theirs.0).unwrap().difference
     };
     assert_eq!(named(3, 9).fee_recipient, Some(Address::repeat_byte(9)));
     assert_eq!(named(4, 8).fee_recipient, Some(Address::repeat_byte(8)));
@@ -84,15 +84,15 @@ fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
 /// The directory knows the owner, so an operator that has not read of the recipient is found out.
 #[test]
 fn an_operator_that_still_registers_the_owner_is_named() {
-    let (guards, root) = (MonitorState::default(), root_paying(2, registration()));
-    guards.report_registration_mismatch(
+    let (monitors, root) = (MonitorState::default(), root_paying(2, registration()));
+    monitors.report_registration_mismatch(
         &rules(),
         &paying(1),
         Slot(500),
         (OperatorId(3), root),
         &registration(),
     );
-    let [named] = guards.disagreements.all().try_into().unwrap();
+    let [named] = monitors.disagreements.all().try_into().unwrap();
     assert_eq!(
         (named.operator, named.slot, named.validator, named.count),
         (OperatorId(3), Slot(500), KEY, 1)
@@ -112,22 +112,22 @@ fn what_differs_in_an_operators_preferences_is_named() {
     let owner = Address::repeat_byte(2);
     let theirs = ProposerPreferences { fee_recipient: owner, target_gas_limit: 60_000_000, ..ours };
     let domain = rules().beacon.domain(BeaconDomainType::ProposerPreferences, types::Epoch(15));
-    let (guards, root) = (MonitorState::default(), signing_root(theirs.tree_hash_root(), domain));
-    guards.report_preferences_mismatch(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
-    let [named] = guards.disagreements.all().try_into().unwrap();
+    let (monitors, root) = (MonitorState::default(), signing_root(theirs.tree_hash_root(), domain));
+    monitors.report_preferences_mismatch(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
+    let [named] = monitors.disagreements.all().try_into().unwrap();
     assert_eq!((named.difference.fee_recipient, named.difference.gas_limit), (Some(owner), Some(60_000_000)));
 }
 
 #[test]
 fn blocks_that_pay_a_stranger_are_counted() {
-    let guards = MonitorState::default();
+    let monitors = MonitorState::default();
     (0..2).for_each(|slot| {
-        guards.report_wrong_recipient(
+        monitors.report_wrong_recipient(
             own(Address::ZERO).public_key,
             Slot(slot),
             Address::ZERO,
             Address::repeat_byte(9),
         );
     });
-    assert_eq!(guards.wrong_fee_recipient_count(), 2);
+    assert_eq!(monitors.wrong_fee_recipient_count(), 2);
 }

@@ -20,15 +20,15 @@ async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is
         pool.duties.spawn(Priority::First, move || _ = stuck.wait());
     }
     let journal = JournalWriter::start(Arc::default(), DutyLog::open(folder.path()).unwrap());
-    let guards = Arc::new(MonitorState::default());
-    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, Timetable::PUBLIC));
+    let monitors = Arc::new(MonitorState::default());
+    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&monitors), pool, journal, Timetable::PUBLIC));
 
     // A sample takes a pause of 3 s, and the 4 s after which the job is given up.
     let mut seen = Vec::new();
     tokio::time::sleep(Duration::from_millis(500)).await;
     for _ in 0..4 {
         tokio::time::sleep(Duration::from_secs(7)).await;
-        seen.push((guards.cpu_lag().millis, guards.cpu_lag().is_starved));
+        seen.push((monitors.cpu_lag().millis, monitors.cpu_lag().is_starved));
     }
     stuck.wait();
     measuring.abort();

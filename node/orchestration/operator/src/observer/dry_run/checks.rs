@@ -1,28 +1,33 @@
-//! Checks whether a decided value would be signed, using the value checks of the `duty` crate and the same
-//! safety checks as the real signer.
+//! Checks whether a decided value would be signed, with the value checks of the `duty` crate and the node's
+//! own guards ([`crate::safety::signing_guards`]).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
+use std::slice;
 use std::sync::Arc;
 
 use duty::runner::{DutySpec, SignTask};
-use duty::{AnyBeaconVote, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark};
+use duty::{
+    AnyBeaconVote, AttestationIndex, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark,
+};
 use journal::DutyRole;
+use parking_lot::Mutex;
 use qbft::ValueCheck;
 use types::rules::RoundEnd;
 use types::signing::signing_root;
 use types::{
-    AggregatorCommitteeDuty, BeaconDomainType, BeaconRole, PublicKeyBytes, Root, Round, RunnerRole, Slot,
-    TreeHash, ValidatorDuty,
+    Address, AggregatorCommitteeDuty, BeaconDomainType, BeaconRole, Epoch, PublicKeyBytes, Root, Round,
+    RunnerRole, Slot, TreeHash, ValidatorDuty,
 };
+use vault::SignerId;
 
 use super::collector::{Decision, SigningRoots};
 use super::tally::{DutyResult, Failure, Outcome};
 use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
-use crate::committee::signing::signer::wait_for_verification;
 use crate::monitor::registration_mismatch::FieldDiff;
 use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{BeaconTimes, MaxSignableSlots};
+use crate::safety::signing_guards::SigningHistory;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::DutyPlan;
 
@@ -32,6 +37,25 @@ use crate::schedule::plan::DutyPlan;
 pub(super) struct Watermarks {
     vote: Option<Watermark>,
     block: Option<Slot>,
+}
+
+/// Stands in for the slashing protection database: the watermarks of each validator.
+pub(super) type SimulatedHistory = Mutex<HashMap<PublicKeyBytes, Watermarks>>;
+
+/// A dry run has signed nothing that could be slashed, and opens no watch: it judges only values that a
+/// committee has decided.
+impl SigningHistory for SimulatedHistory {
+    fn is_owner_paused(&self, _: Address, _: Epoch) -> bool {
+        false
+    }
+
+    fn last_target(&self, share: &PublicKeyBytes) -> Option<Epoch> {
+        Some(self.lock().get(share)?.vote?.target)
+    }
+
+    fn watched_from(&self, _: &PublicKeyBytes, _: Address) -> Option<Epoch> {
+        None
+    }
 }
 
 impl DryRunTask {
@@ -65,7 +89,7 @@ impl DryRunTask {
         for (task, role) in &tasks {
             if let Some(role) = DutyRole::of(*role).filter(|role| ended.insert((task.validator, *role))) {
                 let result = self
-                    .simulate_signing(state, task, role)
+                    .simulate_signing(state, task)
                     .and_then(|()| self.check_not_late(state.slot, &decision));
                 self.record_outcome(state.slot, Some(task.validator), role, result);
             }
@@ -76,30 +100,33 @@ impl DryRunTask {
     /// Checks whether each validator would have signed the decided beacon vote in time, and records the
     /// outcomes.
     async fn check_committee_duty(&self, state: &SlotState, plan: &DutyPlan, decision: &Decision) {
-        let (slot, own) = (state.slot, self.own_beacon_vote(state).await);
+        let slot = state.slot;
+        let own = self.own_beacon_vote(state).await;
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
-        let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
-        let verified = match decided {
-            Some(vote) => self.wait_until_not_optimistic([vote.block_root, vote.target.root]).await,
-            // A beacon vote that cannot be decoded names no blocks to wait for. `check_beacon_vote` refuses
-            // it below.
-            None => Ok(()),
-        };
-        let view = self.check_fork_and_clock(slot).and(verified).and_then(|()| own.view.clone());
+        let decided = AnyBeaconVote::decode(&decision.value, is_gloas);
+        // A beacon vote that cannot be decoded gives no tasks. `check_beacon_vote` refuses it below.
+        let task =
+            |duty| Some(SignTask::new(duty, AttestationIndex::Decided.object_for(duty, slot, &decided?)));
+        let tasks: Vec<_> = plan.committee_duties.iter().filter_map(task).collect();
+        self.guards.wait_for_verification(&tasks).await;
+        let mut verdicts = self.apply_guards(state, &tasks).into_iter();
+        let fork_and_clock = self.check_fork_and_clock(slot);
         for duty in &plan.committee_duties {
+            let verdict = verdicts.next().unwrap_or(Ok(()));
             let Some(role) = DutyRole::of(duty.role) else { continue };
-            let (key, is_slashable) = (duty.public_key, role == DutyRole::Attester);
+            let key = duty.public_key;
+            let is_slashable = role == DutyRole::Attester;
             let sign = || -> DutyResult {
-                let mut view = view.clone()?;
+                fork_and_clock.clone().and(verdict)?;
+                let mut view = own.view.clone()?;
                 if is_slashable {
-                    self.check_may_sign_slashable(state, &key)?;
                     view.watermarks
-                        .extend(self.watermarks.lock().get(&key).and_then(|watermarks| watermarks.vote));
+                        .extend(self.guards.history.lock().get(&key).and_then(|watermarks| watermarks.vote));
                 }
                 check_beacon_vote(&view, &decision.value)?;
-                if let Some(vote) = decided.filter(|_| is_slashable) {
+                if let Some(AnyBeaconVote { beacon: vote, .. }) = decided.filter(|_| is_slashable) {
                     let watermark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
-                    self.watermarks.lock().entry(key).or_default().vote = Some(watermark);
+                    self.guards.history.lock().entry(key).or_default().vote = Some(watermark);
                 }
                 own.in_time.clone()?;
                 self.check_not_late(slot, decision)
@@ -132,7 +159,7 @@ impl DryRunTask {
             Some((duty.validator_index, Arc::clone(&plan.own.get(&duty.validator_index)?.keys)))
         });
         let watermarks =
-            self.watermarks.lock().get(&decision.id.validator_key()).copied().unwrap_or_default();
+            self.guards.history.lock().get(&decision.id.validator_key()).copied().unwrap_or_default();
         let setup = factory.runner_setup(plan, runner_plan, Arc::new(keys.collect()), watermarks.block);
         let checked = setup.value_check(runner_plan).check(&decision.value);
         if let Some(own) = plan.proposer_of(runner_plan)
@@ -140,7 +167,9 @@ impl DryRunTask {
             && setup.beacon_fork.is_gloas()
             && setup.facts.fee_recipient.is_none()
         {
-            self.check_registry_age(state.slot, &own.public_key)?;
+            if !self.node.freshness.is_fresh_for_validator(state.slot, &own.public_key) {
+                return Err(Failure::safety_refusal(FailureReason::RegistryTooOld));
+            }
             let detail = "the registry is too new to know whom a bid for this block had to pay";
             return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
@@ -150,20 +179,28 @@ impl DryRunTask {
             .map_err(|refusal| Failure::value_refused(refusal.to_string()))
     }
 
-    /// Simulates signing a decided block, aggregate or contribution by applying the signer's safety checks.
-    /// For a block, also raises the dry run's simulated slashing protection watermark to its slot.
-    pub(super) fn simulate_signing(&self, state: &SlotState, task: &SignTask, role: DutyRole) -> DutyResult {
-        if task.object.head_block_root().is_some_and(|head| self.beacon.is_unverified(head)) {
-            return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
-        }
-        if role == DutyRole::Aggregator {
-            self.check_registry_age(state.slot, &task.public_key)?;
-        }
-        if role == DutyRole::Proposer {
-            self.check_may_sign_slashable(state, &task.public_key)?;
-            self.watermarks.lock().entry(task.public_key).or_default().block = Some(state.slot);
+    /// Simulates signing anything but a committee duty. A block raises the simulated watermark to its slot.
+    pub(super) fn simulate_signing(&self, state: &SlotState, task: &SignTask) -> DutyResult {
+        self.apply_guards(state, slice::from_ref(task)).into_iter().collect::<DutyResult>()?;
+        if task.object.is_slashable() {
+            self.guards.history.lock().entry(task.public_key).or_default().block = Some(state.slot);
         }
         Ok(())
+    }
+
+    /// Returns the verdict of the node's guards on each task of one decision.
+    fn apply_guards(&self, state: &SlotState, tasks: &[SignTask]) -> Vec<DutyResult> {
+        // An observer has no shares, so the validator's key stands for ours.
+        let signer = |task: &SignTask| {
+            (task.validator, SignerId { validator: task.public_key, share: task.public_key })
+        };
+        let verdicts = self.guards.check(state.slot, tasks, &tasks.iter().map(signer).collect());
+        let mut results = Vec::new();
+        for (task, verdict) in tasks.iter().zip(verdicts) {
+            let verdict = verdict.map(drop).map_err(|why| Failure::safety_refusal(why.failure_reason()));
+            results.push(self.check_waiting_period(state, task).and(verdict));
+        }
+        results
     }
 
     /// Fails if the chain is on a fork that this node does not know, or if our clock is ahead of the chain.
@@ -183,34 +220,18 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Checks that the validator may sign slashable messages (attestations and blocks). Fails if it was
-    /// registered in this or the previous epoch, or if our copy of the SSV registry is too stale to allow
-    /// signing.
-    fn check_may_sign_slashable(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
+    /// Stands in for the watermarks that a new share starts with: excuses the attestations and blocks of a
+    /// validator that was registered in this or the previous epoch.
+    fn check_waiting_period(&self, state: &SlotState, task: &SignTask) -> DutyResult {
         let rules = self.node.clock.rules();
-        if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
+        let epoch = rules.network.epoch_of(state.slot);
+        if task.object.is_slashable()
+            && !is_past_waiting_period(&state.directory, rules, &task.public_key, epoch)
+        {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
             return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
-        self.check_registry_age(state.slot, validator)
-    }
-
-    /// Fails if the registry is too old to show that the validator is still this operator's in `slot`.
-    pub(super) fn check_registry_age(&self, slot: Slot, validator: &PublicKeyBytes) -> DutyResult {
-        if !self.node.freshness.is_fresh_for_validator(slot, validator) {
-            return Err(Failure::safety_refusal(FailureReason::RegistryTooOld));
-        }
         Ok(())
-    }
-
-    /// Waits until neither the head nor the target block of an attestation is optimistic (unverified by the
-    /// execution client). Gives up after the same timeout as the real signer.
-    async fn wait_until_not_optimistic(&self, blocks: [Root; 2]) -> DutyResult {
-        let is_optimistic = || blocks.iter().any(|block| self.beacon.is_unverified(*block));
-        if wait_for_verification(self.node.clock.times(), is_optimistic).await {
-            return Ok(());
-        }
-        Err(Failure::safety_refusal(FailureReason::HeadUnverified))
     }
 
     /// Returns when a QBFT round ends, in milliseconds into the slot. For a block proposal, returns the end
@@ -241,7 +262,7 @@ impl DryRunTask {
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
             let own = state.directory.own_validator(&duty.public_key);
-            self.node.guards.field_diff_search(self.node.clock.rules(), own, domain, state.slot)
+            self.node.monitors.field_diff_search(self.node.clock.rules(), own, domain, state.slot)
         };
         for plan in state.plans.values() {
             let compare = |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> FieldDiff| {

@@ -10,13 +10,11 @@
 use std::time::Duration;
 
 use beacon::{BeaconError, BlockRequest};
-use duty::runner::{SignTask, Signable, VersionedAggregate};
+use duty::runner::SignTask;
 use duty::{FailureReason, LocalAttestationData};
 use journal::DutyRole;
 use tokio::time::{Instant, timeout};
-use types::beacon::AttestationData;
-use types::preset::ByPreset::{Mainnet, Minimal};
-use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash};
+use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Signable, Slot, TreeHash};
 
 use super::tally::{BeaconQuery, DutyResult, Failure, Outcome};
 use super::{DryRunTask, SlotState};
@@ -133,8 +131,8 @@ impl DryRunTask {
         }
         clock.sleep_until(clock.at(slot, clock.times().payload_votes_due())).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
-        let result = match self.timed_request(BeaconQuery::Payload, ask).await {
-            Ok(Some(_)) if clock.slot() == slot => self.check_fork_and_clock(slot),
+        let seen = match self.timed_request(BeaconQuery::Payload, ask).await {
+            Ok(Some(data)) if clock.slot() == slot => self.check_fork_and_clock(slot).map(|()| data),
             Ok(Some(_)) => {
                 Err(Failure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
             }
@@ -142,7 +140,8 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            let result = result.clone().and_then(|()| self.check_registry_age(slot, &duty.public_key));
+            let task = seen.clone().map(|data| SignTask::new(duty, Signable::PayloadAttestation(data)));
+            let result = task.and_then(|task| self.simulate_signing(state, &task));
             self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, result);
         }
     }
@@ -186,31 +185,15 @@ impl DryRunTask {
 /// Returns the beacon node request for the aggregate or sync contribution that `task` signs, or `None` if it
 /// signs anything else.
 fn aggregate_request(task: &SignTask, plan: &DutyPlan) -> Option<AggregateRequest> {
-    if let Signable::Contribution(signed) = &task.object {
-        let subcommittee = match &**signed {
-            Mainnet(one) => one.contribution.subcommittee_index,
-            Minimal(one) => one.contribution.subcommittee_index,
-        };
-        return Some(AggregateRequest::Contribution(task.object.head_block_root()?, subcommittee));
+    if let Signable::Contribution(_) = &task.object {
+        return Some(AggregateRequest::Contribution(
+            task.object.head_block_root()?,
+            task.object.subcommittee()?,
+        ));
     }
     let Signable::Aggregate(aggregate) = &task.object else { return None };
     let mut candidates = plan.candidates.iter();
     let duty = candidates
         .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;
-    Some(AggregateRequest::Aggregate(attestation_data_in(aggregate).tree_hash_root(), duty.committee_index))
-}
-
-/// Returns the attestation data of an aggregate of any fork.
-fn attestation_data_in(aggregate: &VersionedAggregate) -> AttestationData {
-    match aggregate {
-        VersionedAggregate::Phase0(one) => one.aggregate.data,
-        VersionedAggregate::Electra(any) => match &**any {
-            Mainnet(one) => one.aggregate.data,
-            Minimal(one) => one.aggregate.data,
-        },
-        VersionedAggregate::Gloas(any) => match &**any {
-            Mainnet(one) => one.aggregate.data,
-            Minimal(one) => one.aggregate.data,
-        },
-    }
+    Some(AggregateRequest::Aggregate(aggregate.data().tree_hash_root(), duty.committee_index))
 }

@@ -1,30 +1,31 @@
 //! A dry run for operator 1 of four, with one validator. Messages and our attestation data are given, so
 //! nothing here waits for time.
 
-use std::time::Duration;
-
 use arc_swap::ArcSwap;
-use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings, Validator, ValidatorStatus};
-use duty::LocalAttestationData;
-use duty::runner::{SignTask, Signable};
+use beacon::{ProposerDuties, ProposerDuty, Validator, ValidatorStatus};
+use duty::runner::SignTask;
+use duty::{AnyBeaconVote, LocalAttestationData};
 use journal::DutyLog;
 use types::beacon::{AttestationData, ValidatorRegistration};
 use types::message::full_data_root;
 use types::signing::signing_root;
 use types::{
-    Address, BeaconDomainType, BeaconRole, BeaconVote, ByteList, Checkpoint, Encode, List, MessageId,
-    MsgType, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, QbftMessage,
-    QbftMessageType, Root, Round, SignatureBytes, SignedSsvMessage, SsvMessage, TreeHash, ValidatorDuty,
+    Address, BeaconDomainType, BeaconRole, BeaconVote, ByteList, Checkpoint, CommitteeIndex, Encode, List,
+    MessageId, MsgType, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType,
+    PublicKeyBytes, QbftMessage, QbftMessageType, Root, Round, Signable, SignatureBytes, SignedSsvMessage,
+    SsvMessage, TreeHash, ValidatorDuty,
 };
 use validation::Content;
 
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::tests::submitted::in_form_of_phase0;
-use crate::committee::tests::{TO_GLOAS, chain, chain_of, nobody};
+use crate::committee::tests::{TO_GLOAS, chain, chain_of, unreachable_beacon};
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
+use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::tests::registry_synced_to;
+use crate::safety::signing_guards::tests::{HEAD, move_on_a_thin_chain, with_optimistic_head};
 use crate::state::directory::{Committee, RegistryEntry};
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
@@ -142,11 +143,10 @@ struct World {
 impl World {
     /// The last block that was read of the contract is so many seconds old.
     fn new(registry_age: u64) -> Self {
-        Self::on(&chain(), registry_age)
+        Self::on(&chain(), registry_age, unreachable_beacon())
     }
 
-    fn on(rules: &Arc<types::ChainRules>, registry_age: u64) -> Self {
-        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    fn on(rules: &Arc<types::ChainRules>, registry_age: u64, beacon: BeaconNodes) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let clock = Arc::new(SlotClock::new(Arc::clone(rules)));
         let mut directory = RegistrySnapshot::with_fee_recipient(Address::repeat_byte(1));
@@ -169,15 +169,14 @@ impl World {
             journal: JournalWriter::start(Arc::clone(&ledger), log.clone()),
             ledger,
             log,
-            guards: Arc::default(),
+            monitors: Arc::default(),
+            doppelganger: DoppelgangerHandle::default(),
             freshness,
             verdicts: Default::default(),
             drops: Default::default(),
             findings: ArcSwap::default(),
             signing: None,
         };
-        let settings = Settings::new(vec![nobody()], Duration::from_secs(3));
-        let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let run = Arc::new(DryRun::new(OperatorId(1), ProposalConfig::default(), false));
         Self {
             judge: DryRunTask::new(run, Arc::new(node), beacon, watch::channel(None).1),
@@ -232,7 +231,7 @@ impl World {
 
 fn vote(source: u64, target: u64) -> BeaconVote {
     let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(1) };
-    BeaconVote { block_root: Root::repeat_byte(9), source: checkpoint(source), target: checkpoint(target) }
+    BeaconVote { block_root: HEAD, source: checkpoint(source), target: checkpoint(target) }
 }
 
 #[tokio::test]
@@ -256,13 +255,40 @@ async fn an_old_registry_stops_attestations_and_a_decision_after_its_round_is_la
 }
 
 #[tokio::test]
+async fn a_vote_that_claims_an_unverified_payload_is_refused() {
+    let (_node, beacon) = with_optimistic_head(true).await;
+    let world = World::on(&chain_of(&TO_GLOAS), 0, beacon);
+    let refused = ["attester refused head_unverified", "sync_committee refused head_unverified"];
+    for (index, endings) in [(1, refused), (0, ["attester done", "sync_committee done"])] {
+        let vote = AnyBeaconVote { beacon: vote(4, 5), index: Some(CommitteeIndex(index)) };
+        let own = OwnBeaconVote { view: Ok(LocalAttestationData::new(vote, Vec::new())), in_time: Ok(()) };
+        let state =
+            SlotState { own_beacon_vote: OnceCell::new_with(Some(own)), ..world.plan_slot(world.plan()) };
+        let id = id_of(RunnerRole::Committee, &world.key);
+        let decision =
+            Decision { id, committee: COMMITTEE, round: Round(1), value: vote.as_ssz_bytes(), millis: 0 };
+        world.judge.check_decision(&state, decision).await;
+        assert_eq!(world.endings(), endings, "index {index}");
+    }
+}
+
+#[tokio::test]
+async fn a_moved_validator_is_held_on_a_chain_that_may_have_split() {
+    let world = World::new(0);
+    let clock = &world.judge.node.clock;
+    world.registry.send_modify(|status| move_on_a_thin_chain(status, clock, world.key, world.slot));
+    let endings = world.decide(RunnerRole::Committee, vote(4, 5).as_ssz_bytes(), 0).await;
+    assert_eq!(endings, ["sync_committee done", "attester refused held_after_move"]);
+}
+
+#[tokio::test]
 async fn an_old_registry_stops_aggregates() {
     for (registry_age, is_signed) in [(0, true), (600, false)] {
         let world = World::new(registry_age);
         let object = Signable::Aggregate(in_form_of_phase0(AttestationData::default()));
         let task = SignTask { public_key: world.key, validator: VALIDATOR, object };
         let state = world.plan_slot(world.plan());
-        assert_eq!(world.judge.simulate_signing(&state, &task, DutyRole::Aggregator).is_ok(), is_signed);
+        assert_eq!(world.judge.simulate_signing(&state, &task).is_ok(), is_signed);
     }
 }
 
@@ -327,7 +353,7 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
 
 #[tokio::test]
 async fn preferences_are_expected_with_the_fee_recipient_from_before_a_recent_change() {
-    let world = World::on(&chain_of(&TO_GLOAS), 0);
+    let world = World::on(&chain_of(&TO_GLOAS), 0, unreachable_beacon());
     let node = &world.judge.node;
     node.statuses.add(&[Validator {
         public_key: world.key,
@@ -350,7 +376,7 @@ async fn preferences_are_expected_with_the_fee_recipient_from_before_a_recent_ch
 
 #[tokio::test]
 async fn a_bid_cannot_be_judged_without_the_fee_recipient_of_its_cutoff() {
-    let world = World::on(&chain_of(&TO_GLOAS), 0);
+    let world = World::on(&chain_of(&TO_GLOAS), 0, unreachable_beacon());
     let own = Arc::clone(world.judge.node.directory.load().own_validator(&world.key).unwrap());
     let state = world.plan_slot(DutyPlan { own: [(VALIDATOR, own)].into(), ..world.plan() });
     let id = id_of(RunnerRole::Proposer, &world.key);

@@ -1,4 +1,4 @@
-//! What the guards write to the log: for some that is all they do.
+//! What the guards and monitors write to the log: for some that is all they do.
 
 use std::cell::RefCell;
 use std::fmt::Debug;
@@ -36,7 +36,7 @@ impl Log {
 
 impl Subscriber for Log {
     fn register_callsite(&self, metadata: &Metadata<'_>) -> Interest {
-        if metadata.target().starts_with("operator::safety") {
+        if ["operator::safety", "operator::monitor"].iter().any(|room| metadata.target().starts_with(room)) {
             Interest::sometimes()
         } else {
             Interest::never()

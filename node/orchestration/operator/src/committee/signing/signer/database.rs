@@ -56,7 +56,7 @@ impl DutySigner {
         slot: Slot,
         max_slots_ahead: Option<u64>,
     ) -> Vec<ConsensusStart> {
-        let vault = Arc::clone(&self.vault);
+        let vault = Arc::clone(self.vault());
         let reach = self.latest_plausible_slot();
         let _wait = self.waits.start_call();
         let write = move || match max_slots_ahead {
@@ -79,7 +79,7 @@ impl DutySigner {
     /// ([`Vault::persist_send_slot`]). Returns `false` if the write failed. The database then refuses all
     /// writes until it recovers, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn persist_send_slot(&self, slot: Slot, max_slots_ahead: u64) -> bool {
-        let vault = Arc::clone(&self.vault);
+        let vault = Arc::clone(self.vault());
         let _wait = self.waits.start_call();
         let written =
             tokio::task::spawn_blocking(move || vault.record_send_slot(slot, max_slots_ahead)).await;
@@ -135,7 +135,7 @@ impl DutySigner {
         &self,
         read: impl FnOnce(&Vault) -> Result<T, vault::HistoryError> + Send + 'static,
     ) -> T {
-        let vault = Arc::clone(&self.vault);
+        let vault = Arc::clone(self.vault());
         // The blocking task is cancelled only when the node shuts down.
         let Ok(result) = tokio::task::spawn_blocking(move || read(&vault)).await else { return T::default() };
         result
