@@ -534,7 +534,7 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodebehind'
 
       # A failure is remembered for two epochs, which is less than these 15 minutes.
-      - alert: CapstanBeaconNodeFailing
+      - alert: CapstanBeaconNodeUnresponsive
         expr: count_over_time(group without (call) (capstan_beacon_node_unanswered)[30m:1m]) > 15 and ignoring (call) capstan_beacon_node_unanswered
         keep_firing_for: 10m
         labels: { severity: ticket }
@@ -544,7 +544,7 @@ groups:
             {{- range printf "capstan_beacon_node_unanswered{instance=%q, job=%q, node=%q}" $labels.instance $labels.job $labels.node | query | sortByLabel "call" }} {{ .Labels.call }}{{ end }}
           description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
           code: beacon_node_failing
-          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodefailing'
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeunresponsive'
 
       - alert: CapstanBeaconNodeWrongDate
         expr: capstan_beacon_node_wrong_date > 0

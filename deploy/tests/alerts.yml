@@ -177,17 +177,17 @@ tests:
       - expr: 'count by (alertname, node, severity) (ALERTS{alertstate="firing"})'
         eval_time: 40m
         exp_samples:
-          - { labels: '{alertname="CapstanBeaconNodeFailing", node="ill", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanBeaconNodeUnresponsive", node="ill", severity="ticket"}', value: 1 }
     alert_rule_test:
       - eval_time: 40m
-        alertname: CapstanBeaconNodeFailing
+        alertname: CapstanBeaconNodeUnresponsive
         exp_alerts:
           - exp_labels: { job: capstan, instance: a, node: ill, severity: ticket }
             exp_annotations:
               summary: "The beacon node ill of a does not answer: attestation_data events"
               description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
               code: beacon_node_failing
-              runbook_url: file:///usr/share/doc/capstan/ALERTS.md#capstanbeaconnodefailing
+              runbook_url: file:///usr/share/doc/capstan/ALERTS.md#capstanbeaconnodeunresponsive
 
   - name: a relay's outage is a ticket, and pages nobody as failed duties
     interval: 1m

@@ -57,6 +57,8 @@ const WITHOUT_CAUSE = [
   /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing|Payload)/,
   // An operator's beacon nodes are proxies of one node, so they have the same blocks.
   /^CapstanBeaconNode(OtherBranch|Behind)$/,
+  // It counts 15 whole minutes, and no beacon node here fails a request for so long.
+  /^CapstanBeaconNodeUnresponsive$/,
   // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
   /^CapstanRegistrationsFail$/,
   // The slashing pages in the place of the brake, and no key here runs twice for long.
