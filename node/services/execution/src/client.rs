@@ -30,6 +30,7 @@ use crate::pacer::Pacer;
 use crate::pool::Pool;
 use crate::query::Query;
 use crate::socket::Socket;
+use crate::spares::{RawParams, Request};
 use crate::wire::{Header, RawLog, Receipt};
 
 /// Maximum response size, in bytes: fits the receipts of a block full of logs.
@@ -103,6 +104,8 @@ pub struct Client {
     secrets: Secrets,
     /// Fallback clients for missing blocks, in the order tried.
     pub(crate) fallbacks: Vec<Fallback>,
+    /// If set, spares on this chain [race](crate::spares) this client for overdue requests.
+    pub(crate) raced_on_chain: Option<u64>,
     /// Used only to fetch old blocks.
     pub(crate) is_for_history: bool,
     /// The client is known to lack all earlier blocks.
@@ -175,6 +178,7 @@ impl Client {
             counter,
             secrets,
             fallbacks: Vec::new(),
+            raced_on_chain: None,
             is_for_history: false,
             oldest: AtomicU64::new(0),
             pacer: None,
@@ -225,12 +229,30 @@ impl Client {
         &self,
         transport: &Transport,
         method: &'static str,
-        parameters: impl ToRpcParams + Clone + Send,
+        parameters: impl ToRpcParams + Send,
+        attempts: u32,
+    ) -> Result<R, CallError> {
+        let parameters = parameters.to_rpc_params().map_err(|error| CallError::Unreadable(error.to_string()));
+        let parameters = RawParams(parameters?);
+        // The wait for a turn is not the client's delay.
+        self.wait_for_turn(1).await;
+        let overtaken = self.overtaken(method, Request::Call(parameters.clone()));
+        tokio::select! {
+            biased;
+            answer = Box::pin(self.call_with_retries(transport, method, parameters, attempts)) => answer,
+            error = overtaken => Err(error),
+        }
+    }
+
+    async fn call_with_retries<R: DeserializeOwned>(
+        &self,
+        transport: &Transport,
+        method: &'static str,
+        parameters: RawParams,
         attempts: u32,
     ) -> Result<R, CallError> {
         let mut backoff = THROTTLE_PAUSES;
         loop {
-            self.wait_for_turn(1).await;
             let began = Instant::now();
             let answer = match transport {
                 Transport::Http(pool) => {
@@ -244,6 +266,7 @@ impl Client {
                 Err(CallError::Throttled) if sleep_before_retry(&mut backoff, attempts).await => {}
                 answer => return answer,
             }
+            self.wait_for_turn(1).await;
         }
     }
 
@@ -257,10 +280,23 @@ impl Client {
         if let [question] = questions.as_slice() {
             return Ok(vec![self.call(method, question.clone()).await?]);
         }
+        self.wait_for_turn(questions.len()).await;
+        let overtaken = self.overtaken(method, Request::Batch(questions.clone()));
+        tokio::select! {
+            biased;
+            answers = Box::pin(self.batch_with_retries(method, questions)) => answers,
+            error = overtaken => Err(error),
+        }
+    }
+
+    async fn batch_with_retries<R: DeserializeOwned + Debug + Send + 'static>(
+        &self,
+        method: &'static str,
+        questions: Vec<ArrayParams>,
+    ) -> Result<Vec<R>, CallError> {
         let mut open: Vec<_> = questions.into_iter().enumerate().collect();
         let (mut answers, mut backoff) = (BTreeMap::new(), THROTTLE_PAUSES);
         loop {
-            self.wait_for_turn(open.len()).await;
             let (began, asked) =
                 (Instant::now(), open.iter().map(|(_, question)| question.clone()).collect());
             let given = self.batch_once(method, asked).await;
@@ -281,6 +317,7 @@ impl Client {
             if !sleep_before_retry(&mut backoff, THROTTLE_ATTEMPTS).await {
                 return Err(CallError::Throttled);
             }
+            self.wait_for_turn(open.len()).await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! The configured execution clients, with the request limits and the failure count of each.
+//! The configured execution clients, with the request limits and the failures of each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,10 +10,11 @@ use tokio::sync::watch;
 use url::Url;
 
 use crate::Counter;
+use crate::failures::Failures;
 use crate::{BlockRef, CallError, Client, Limits, Pacer, is_hosted};
 
-/// Cap on a client's failure count.
-const MAX_FAILURES: u32 = 8;
+/// Divides the call timeout, for the time after which a request is overdue.
+const PATIENCE_DIVISOR: u32 = 5;
 /// Multiplies the call timeout for a history client.
 const HISTORY_TIMEOUT_FACTOR: u32 = 6;
 
@@ -22,8 +23,7 @@ struct Endpoint {
     url: SafeUrl,
     name: Arc<str>,
     limits: Arc<Limits>,
-    /// Failures since its last success.
-    failures: u32,
+    failures: Failures,
     pacer: Option<Arc<Pacer>>,
 }
 
@@ -40,7 +40,7 @@ impl Endpoint {
                 url: url.clone().into(),
                 name: name.into(),
                 limits: Arc::default(),
-                failures: 0,
+                failures: Failures::default(),
                 pacer: None,
             }
         });
@@ -67,6 +67,8 @@ pub(crate) struct Fallback {
     timeout: Duration,
     counter: Counter,
     connected: Mutex<Option<Arc<Client>>>,
+    /// Those of the endpoint, and those as a fallback since.
+    failures: Mutex<Failures>,
 }
 
 impl Fallback {
@@ -81,20 +83,45 @@ impl Fallback {
         }
         let mut client = self.endpoint.connect(&self.counter, self.timeout).await?;
         client.is_for_history = self.is_for_history;
-        let (found, expected) = (client.chain_id().await?, in_use.chain_id().await?);
+        let found = client.chain_id().await?;
+        let expected = match in_use.raced_on_chain {
+            Some(chain) => chain,
+            None => in_use.chain_id().await?,
+        };
         if found != expected {
             return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")));
         }
         Ok(Arc::clone(self.connected.lock().insert(Arc::new(client))))
     }
 
-    /// Makes the next request reconnect.
-    pub(crate) fn disconnect(&self) {
+    /// Counts a failure, and makes the next request reconnect.
+    pub(crate) fn failed(&self) {
+        self.failures.lock().add();
         *self.connected.lock() = None;
+    }
+
+    /// The time after which a request is overdue.
+    pub(crate) fn patience(&self) -> Duration {
+        self.timeout / PATIENCE_DIVISOR
+    }
+
+    pub(crate) fn rest_left(&self) -> Duration {
+        self.failures.lock().rest_left(self.patience())
+    }
+
+    pub(crate) fn is_resting(&self) -> bool {
+        !self.rest_left().is_zero()
     }
 }
 
 impl Client {
+    /// The fallback clients in the order in which they are asked: those that rest come last.
+    pub(crate) fn fallbacks_in_order(&self) -> Vec<&Fallback> {
+        let mut fallbacks: Vec<_> = self.fallbacks.iter().collect();
+        fallbacks.sort_by_cached_key(|other| other.is_resting());
+        fallbacks
+    }
+
     /// The fallback clients that respond and have `block` in their chain, except history clients: a header is
     /// taken on trust.
     pub async fn spares_with(&self, block: BlockRef) -> Vec<Arc<Self>> {
@@ -103,14 +130,14 @@ impl Client {
             let Ok(spare) = other.client(self).await else { continue };
             match spare.kept_header(block.number).await {
                 Ok(header) => spares.extend(header.filter(|header| header.hash == block.hash).map(|_| spare)),
-                Err(_) => other.disconnect(),
+                Err(_) => other.failed(),
             }
         }
         spares
     }
 }
 
-/// The configured execution clients. Clones share learnt limits, but not failure counts.
+/// The configured execution clients. Clones share learnt limits, but not failures.
 #[derive(Clone)]
 pub struct Clients {
     endpoints: Vec<Endpoint>,
@@ -192,10 +219,10 @@ impl Clients {
         self.endpoints.len()
     }
 
-    /// Client indices, sorted by fewest failures, then by configuration order.
+    /// Client indices: those without a failure as configured, then the others, the latest to fail last.
     pub fn by_failures(&self) -> Vec<usize> {
         let mut places: Vec<usize> = (0..self.endpoints.len()).collect();
-        places.sort_by_key(|place| self.endpoints.get(*place).map(|endpoint| endpoint.failures));
+        places.sort_by_key(|place| self.endpoints.get(*place).and_then(|endpoint| endpoint.failures.last()));
         places
     }
 
@@ -216,6 +243,7 @@ impl Clients {
             timeout: self.timeout.saturating_mul(if is_for_history { HISTORY_TIMEOUT_FACTOR } else { 1 }),
             counter: self.counter.clone(),
             connected: Mutex::default(),
+            failures: endpoint.failures.into(),
         };
         let ordinary =
             self.endpoints.iter().filter(|one| one.name != endpoint.name).map(|one| other(one, false));
@@ -223,35 +251,40 @@ impl Clients {
         Ok(client)
     }
 
+    /// Connects like [`Self::connect`], but a request fails once it is overdue and a spare on this chain has
+    /// answered it. Only for a caller that reports failures and tries again: that spare may fail in turn.
+    pub async fn connect_raced(&self, place: usize, chain_id: u64) -> Result<Client, CallError> {
+        let mut client = self.connect(place).await?;
+        client.raced_on_chain = Some(chain_id);
+        Ok(client)
+    }
+
     fn endpoint(&mut self, name: &str) -> Option<&mut Endpoint> {
         self.endpoints.iter_mut().find(|endpoint| *endpoint.name == *name)
     }
 
-    /// Counts a failure of a client that passed the connection checks.
+    /// Counts a failure, which puts the client behind all others.
     pub fn failed(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
-            endpoint.failures = endpoint.failures.saturating_add(1).min(MAX_FAILURES);
-        }
-        // Otherwise the first client is always chosen.
-        if self.endpoints.iter().all(|endpoint| endpoint.failures == MAX_FAILURES) {
-            self.forgive();
+            endpoint.failures.add();
         }
     }
 
-    /// Whether a client's failure count is above 0.
-    pub fn has_failed(&self, place: usize) -> bool {
-        self.endpoints.get(place).is_some_and(|endpoint| endpoint.failures > 0)
+    /// Whether any client but this one has not failed since it last worked.
+    pub fn has_other_without_failure(&self, name: &str) -> bool {
+        self.endpoints.iter().any(|endpoint| *endpoint.name != *name && endpoint.failures.last().is_none())
     }
 
-    /// Resets all failure counts.
-    pub fn forgive(&mut self) {
-        self.endpoints.iter_mut().for_each(|endpoint| endpoint.failures = 0);
+    /// Whether a client has failed repeatedly, and so lately that it is of use only if no other is.
+    pub fn is_resting(&self, place: usize) -> bool {
+        let patience = self.timeout / PATIENCE_DIVISOR;
+        self.endpoints.get(place).is_some_and(|endpoint| !endpoint.failures.rest_left(patience).is_zero())
     }
 
-    /// Resets the failure count of a client that succeeded.
+    /// Forgets the failures of a client that succeeded.
     pub fn worked(&mut self, name: &str) {
         if let Some(endpoint) = self.endpoint(name) {
-            endpoint.failures = 0;
+            endpoint.failures = Failures::default();
         }
     }
 }
@@ -261,7 +294,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_failed_least_is_asked_first_and_paths_of_one_host_are_told_apart() {
+    fn who_failed_last_is_asked_last_and_paths_of_one_host_are_told_apart() {
         let urls = ["http://a:1/key", "http://a:1/other", "ws://b:2"].map(|url| url.parse().unwrap());
         let mut clients = Clients::new(&urls, Duration::from_secs(1));
         assert_eq!(

@@ -12,6 +12,7 @@ use crate::error::CallError;
 use crate::limits::{Has, SizeKind};
 use crate::portion::{self, ReadProgress};
 use crate::query::Query;
+use crate::reading::RECENT;
 use crate::wire::{Header, RawLog};
 
 /// Maximum concurrent requests.
@@ -120,6 +121,22 @@ impl Client {
         }
     }
 
+    /// The header of a block that the client must have: one that is recent, and not beyond its head.
+    pub async fn existing_header(&self, number: u64) -> Result<Header, CallError> {
+        validate_header(number, self.header(number).await?)
+    }
+
+    /// Fails if one of these blocks, whose headers were not given, is neither beyond the head nor old enough
+    /// to be pruned. Its absence would pass for a reorg.
+    async fn check_may_lack(&self, missing: &[u64]) -> Result<(), CallError> {
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let head = self.head().await?.number();
+        let is_recent = |number: &&u64| head.checked_sub(**number).is_some_and(|depth| depth < RECENT);
+        missing.iter().find(is_recent).map_or(Ok(()), |number| Err(missing_header(*number)))
+    }
+
     /// Finds the first of `blocks` (newest first) in the client's chain.
     pub async fn newest_of(&self, blocks: &[BlockRef]) -> Result<Option<Header>, CallError> {
         let mut left = blocks;
@@ -130,9 +147,21 @@ impl Client {
             let numbers: Vec<u64> = now.iter().map(|block| block.number).collect();
             let answer = self.batch_of_headers(numbers.into_iter()).await;
             if self.adapt_size(SizeKind::Calls, u64::try_from(size).unwrap_or(u64::MAX), &answer) {
-                let known = |header: &Header| now.contains(&header.block());
-                if let Some(found) = answer?.into_iter().flatten().find(known) {
-                    return Ok(Some(found));
+                let mut found = None;
+                let mut missing = Vec::new();
+                for (block, header) in now.iter().zip(answer?) {
+                    match header.filter(|header| header.number() == block.number) {
+                        Some(header) if header.hash == block.hash => {
+                            found = Some(header);
+                            break;
+                        }
+                        Some(_) => {}
+                        None => missing.push(block.number),
+                    }
+                }
+                self.check_may_lack(&missing).await?;
+                if found.is_some() {
+                    return Ok(found);
                 }
                 left = later;
             }
@@ -253,11 +282,13 @@ impl Client {
     }
 }
 
+fn missing_header(number: u64) -> CallError {
+    CallError::Contradiction(format!("block {number} is missing although it is below the client's head"))
+}
+
 /// Validates a fetched header.
 fn validate_header(number: u64, header: Option<Header>) -> Result<Header, CallError> {
-    let header = header.ok_or_else(|| {
-        CallError::Contradiction(format!("block {number} is missing although it is below the client's head"))
-    })?;
+    let header = header.ok_or_else(|| missing_header(number))?;
     if header.number() != number {
         let found = header.number();
         return Err(CallError::Contradiction(format!("requested block {number}, got block {found}")));

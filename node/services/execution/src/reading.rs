@@ -33,7 +33,8 @@ use crate::portion::ReadProgress;
 use crate::{CallError, Client, Header, Query, RawLog};
 
 pub use proofs::prove;
-pub use pruning::{has_history, oldest_block};
+pub(crate) use pruning::RECENT;
+pub use pruning::{check_serves_blocks, has_history, oldest_block};
 pub use sample::{Cost, Sample, sample};
 pub use sources::{can_read, old_header};
 

@@ -105,9 +105,34 @@ impl Collector {
         (coverage, (!coverage.is_complete()).then(|| collected.err().unwrap_or(MissingProofs::Pruned)))
     }
 
+    /// Asks one client after the other for what is still missing, until one does not fail.
     async fn collect(&self, clients: &Clients, reporter: &dyn Reporter) -> Result<(), MissingProofs> {
-        let chain = self.connect(clients).await;
-        self.blocking(|store, wanted| store.give(wanted, &mut io::sink())).await?;
+        let mut failures = Vec::new();
+        for place in clients.by_failures() {
+            match Box::pin(self.collect_from(clients, place, reporter)).await {
+                Err(MissingProofs::Failed(why)) => failures.push(format!("{}: {why}", clients.name(place))),
+                outcome => return outcome,
+            }
+        }
+        if failures.is_empty() {
+            self.take_stored().await?;
+            failures.push("none is configured".to_owned());
+        }
+        Err(MissingProofs::Failed(failures.join("; ")))
+    }
+
+    async fn take_stored(&self) -> Result<(), MissingProofs> {
+        self.blocking(|store, wanted| store.give(wanted, &mut io::sink())).await.map(drop)
+    }
+
+    async fn collect_from(
+        &self,
+        clients: &Clients,
+        place: usize,
+        reporter: &dyn Reporter,
+    ) -> Result<(), MissingProofs> {
+        let chain = self.connect(clients, place).await;
+        self.take_stored().await?;
         let chain = chain?;
         self.check_adopted(&chain).await?;
         let registrations = self.prove_registrations(&chain, reporter).await;
@@ -127,20 +152,11 @@ impl Collector {
             .map_err(|error| MissingProofs::Failed(format!("cannot store receipt proofs: {error}")))
     }
 
-    /// Connects to the first working client; drops proofs of other branches.
-    async fn connect(&self, clients: &Clients) -> Result<Chain, MissingProofs> {
-        let mut failure = "none is configured".to_owned();
-        for place in clients.by_failures() {
-            match Chain::of(clients, place, &self.checkpoint).await {
-                Ok(chain) => {
-                    self.drop_orphans(&chain).await?;
-                    return Ok(chain);
-                }
-                Err(MissingProofs::Failed(why)) => failure = format!("{}: {why}", clients.name(place)),
-                Err(pruned @ MissingProofs::Pruned) => return Err(pruned),
-            }
-        }
-        Err(MissingProofs::Failed(failure))
+    /// Connects to a client; drops proofs of other branches.
+    async fn connect(&self, clients: &Clients, place: usize) -> Result<Chain, MissingProofs> {
+        let chain = Chain::of(clients, place, &self.checkpoint).await?;
+        self.drop_orphans(&chain).await?;
+        Ok(chain)
     }
 
     /// Verifies the proofs after the store's anchor against their headers, or all if a reorg removed the

@@ -37,7 +37,6 @@ use tokio::sync::{broadcast, watch};
 
 use self::branches::ResyncState;
 use self::checkpoints::Checkpoints;
-use self::choice::ChosenClient;
 use self::other_rules::Rereading;
 use self::pace::Pace;
 use self::tip::TipReader;
@@ -110,6 +109,10 @@ pub struct Follower {
     ahead: Option<Prefetched>,
     /// Cached check that the cursor is in a head's chain: the head, the cursor, and the cursor's timestamp.
     confirmed: Option<(BlockRef, BlockRef, u64)>,
+    /// When the head was last compared with those of the spares.
+    compared_at: Option<Instant>,
+    /// The subscription has told of no head for a whole pause, so it is not relied on until it does.
+    is_subscription_silent: bool,
     finality_asked_at: Option<BlockRef>,
     /// Missing finality was already logged.
     lacks_finality: bool,
@@ -158,6 +161,8 @@ impl Follower {
             skipped: 0,
             ahead: None,
             confirmed: None,
+            compared_at: None,
+            is_subscription_silent: false,
             finality_asked_at: None,
             lacks_finality: false,
             tip: TipReader::default(),
@@ -186,13 +191,14 @@ impl Follower {
         loop {
             if self.clients.update() {
                 self.diverged.clear();
+                self.senders.status.send_modify(|status| status.failures.clear());
             }
             let trouble = match self.connect().await {
-                Ok(choice) => {
-                    let trouble = self.follow(&choice).await;
+                Ok(client) => {
+                    let trouble = self.follow(&client).await;
                     self.tip.leave_client();
-                    if matches!(trouble, FollowError::Client(_)) {
-                        self.clients.failed(&choice.client.name);
+                    if let FollowError::Client(problem) = &trouble {
+                        self.note_problem(&client.name, problem);
                     }
                     trouble
                 }
@@ -212,8 +218,7 @@ impl Follower {
         }
     }
 
-    async fn follow(&mut self, choice: &ChosenClient) -> FollowError {
-        let client = &choice.client;
+    async fn follow(&mut self, client: &Arc<Client>) -> FollowError {
         let name = client.name.to_string();
         tracing::info!(client = %name, "following the registry");
         self.senders.status.send_modify(|status| status.endpoint = Some(name.clone()));
@@ -222,7 +227,9 @@ impl Follower {
             Err(error) => return FollowError::Client(unreachable_problem(&name, &error)),
         };
         let since = Instant::now();
-        (self.ahead, self.confirmed) = (None, None);
+        self.ahead = None;
+        self.confirmed = None;
+        self.finality_asked_at = None;
         loop {
             let stands_still = match self.advance(client).await {
                 Ok(stands_still) => stands_still,
@@ -232,21 +239,10 @@ impl Follower {
             if let Err(trouble) = self.read_again(client).await {
                 return trouble;
             }
-            if self.should_switch_client(client) {
-                self.clients.failed(&name);
-                return FollowError::SwitchClient;
+            if let Some(why) = self.lasting_tip_failure(client) {
+                return self.leave(client, why);
             }
-            if choice.is_second_best && since.elapsed() > self.timing.leave_after {
-                self.clients.forgive();
-                return FollowError::SwitchClient;
-            }
-            // The client responds but has no new blocks, which another may have. Usual on a chain with few
-            // blocks.
-            if stands_still && !choice.is_second_best && self.clients.count() > 1 {
-                tracing::info!(client = %name, "no new block for several slots: trying the other execution clients");
-                return FollowError::SwitchClient;
-            }
-            // A lone client is connected anew, since its name may point at another machine by now.
+            // The client's name may point at another machine by now.
             if stands_still && since.elapsed() > self.timing.leave_after {
                 return FollowError::SwitchClient;
             }
@@ -262,9 +258,13 @@ impl Follower {
         }
     }
 
-    /// Records that `client` served our chain.
+    /// Records that `client` delivered blocks of our chain.
     fn record_success(&mut self, client: &Client) {
         self.clients.worked(&client.name);
+        self.record_same_chain();
+    }
+
+    fn record_same_chain(&mut self) {
         self.diverged.clear();
         self.lost_since = None;
     }
@@ -276,24 +276,23 @@ impl Follower {
         let is_read = self.keeper.as_ref().is_some_and(Keeper::is_proven) || self.is_audit_withheld();
         let is_settled =
             is_read && !self.tip.is_behind() && !self.rereading.is_running() && !self.unpublished;
-        let pause =
-            if heads.is_some() && is_settled { self.timing.poll_with_subscription } else { self.timing.poll };
-        let mut next = std::pin::pin!(async {
+        let trusts_heads = heads.is_some() && is_settled && !self.is_subscription_silent;
+        let pause = if trusts_heads { self.timing.poll_with_subscription } else { self.timing.poll };
+        let mut next = std::pin::pin!(tokio::time::timeout(pause, async {
             match heads {
-                Some(heads) => tokio::time::timeout(pause, heads.next()).await.unwrap_or(Some(())),
-                None => {
-                    tokio::time::sleep(pause).await;
-                    Some(())
-                }
+                Some(heads) => heads.next().await,
+                None => std::future::pending().await,
             }
-        });
-        loop {
+        }));
+        let told = loop {
             tokio::select! {
                 biased;
                 Some(read) = self.tip.finished() => self.take_tip(client, read),
-                next = &mut next => return next,
+                told = &mut next => break told,
             }
-        }
+        };
+        self.is_subscription_silent = told.is_err() && (trusts_heads || self.is_subscription_silent);
+        told.unwrap_or(Some(()))
     }
 
     /// Reads and applies all blocks up to the target; returns whether the client has stalled.
@@ -458,10 +457,13 @@ impl Follower {
             return Ok(Some(time));
         }
         let header = match cursor.number == head.number() {
-            true => Some(head.clone()),
-            false => client.header(cursor.number).await.map_err(|error| connection_error(client, &error))?,
+            true => head.clone(),
+            false => client
+                .existing_header(cursor.number)
+                .await
+                .map_err(|error| connection_error(client, &error))?,
         };
-        let time = header.filter(|header| header.hash == cursor.hash).map(|header| header.timestamp());
+        let time = (header.hash == cursor.hash).then(|| header.timestamp());
         self.confirmed = time.map(|time| (head.block(), cursor, time));
         Ok(time)
     }
@@ -469,11 +471,14 @@ impl Follower {
     /// Publishes the state on reaching the target. `time` is the cursor's. Returns whether the client has
     /// stalled.
     async fn publish_at_target(&mut self, client: &Client, head: &Header, time: u64) -> Result<bool> {
-        self.record_success(client);
+        // A client that stands still on our branch does not show that the chain is still there.
+        if !self.is_late(head) {
+            self.record_same_chain();
+        }
         // Publish the state even if verification fails, or it would become too old to sign with.
         let proven = self.prove(client, head).await;
         self.follow_tuples(time).await?;
-        let proven = proven.and(self.seek_proofs(client, time).await);
+        let proven = proven.and(self.seek_proofs(time).await);
         let publish = self.unpublished || !self.live;
         let left_over = (!self.live && !self.needs_resync()).then(|| self.setup.dir.clone());
         let (set, moves, block, digest) = self
@@ -513,7 +518,8 @@ impl Follower {
             status.recipients = recipients;
             *status != before
         });
-        self.follow_finality(client).await;
+        self.compare_heads(client, head).await?;
+        self.follow_finality(client).await?;
         self.offer_checkpoints(client).await;
         proven.map(|()| staleness(client, head, self.timing.leave_after).is_some())
     }

@@ -66,7 +66,7 @@ pub use follower::checkpoints::{CheckpointSource, NotTaken};
 pub use follower::handle::{Registry, RegistryConfig, Timing};
 pub use follower::probe::{Probe, ProbeError};
 pub use follower::rehearsal::{Rehearsed, rehearse};
-pub use follower::status::{Audit, AuditState, Completeness, Problem, RegistryStatus, Tip};
+pub use follower::status::{Audit, AuditState, ClientFailure, Completeness, Problem, RegistryStatus, Tip};
 pub use keeper::UNDO_BLOCKS;
 pub use keeper::counts::Counts;
 pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob};

@@ -2,9 +2,12 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use common::{networks, urls};
+use common::time::unix_seconds;
+use common::{SafeUrl, networks, urls};
 use daemon::config::NodeConfig;
+use registry::{Probe, Timing};
 use staking::ChainError;
 use staking::chain::Registry;
 use types::NetworkRules;
@@ -15,6 +18,50 @@ use crate::exit::usage;
 use crate::output::Output;
 
 const UNNAMED: &str = "no network specified: pass --config, or --network and --execution-url";
+
+/// For all the requests by which one of several execution clients is tried.
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The time of a client's head, in Unix seconds, if it serves recent blocks.
+async fn try_client(url: &str, network: &NetworkRules) -> Result<u64, String> {
+    let url: SafeUrl = urls::with_scheme(url).parse().map_err(|_| "its URL is invalid".to_owned())?;
+    let trial = async {
+        let probe = Probe::connect(url.expose(), network, TRIAL_TIMEOUT).await?;
+        probe.check_serves_blocks().await.map(|()| probe.head_time)
+    };
+    match tokio::time::timeout(TRIAL_TIMEOUT, Box::pin(trial)).await {
+        Ok(outcome) => outcome.map_err(|error| error.to_string()),
+        Err(_) => Err(format!("{url}: no answer in time")),
+    }
+}
+
+/// Puts first the first client that serves recent blocks and is at the head; if none is at the head, the one
+/// that is furthest. A command stays with its client, so one that fails in part must not be chosen.
+async fn best_first(mut urls: Vec<String>, network: &NetworkRules, out: Output) -> Vec<String> {
+    if urls.len() < 2 {
+        return urls;
+    }
+    let late_after = Timing::of(network).late_after.as_secs();
+    let mut best: Option<(usize, u64)> = None;
+    for (place, url) in urls.iter().enumerate() {
+        match try_client(url, network).await {
+            Ok(time) => {
+                if best.is_none_or(|(_, newest)| time > newest) {
+                    best = Some((place, time));
+                }
+                if unix_seconds().saturating_sub(time) <= late_after {
+                    break;
+                }
+            }
+            Err(why) => out.note(format_args!("warning: an execution client fails: {why}")),
+        }
+    }
+    if let Some((place, _)) = best {
+        let url = urls.remove(place);
+        urls.insert(0, url);
+    }
+    urls
+}
 
 /// The network of a configuration, if it names one.
 fn network_of(config: &NodeConfig) -> anyhow::Result<Option<NetworkRules>> {
@@ -81,7 +128,7 @@ impl ChainArgs {
     /// As [`Self::open`], reporting to `out`, so that `--json` never prompts.
     pub(crate) async fn registry(&self, out: Output) -> anyhow::Result<Registry> {
         let network = self.rules()?;
-        let (registry, spares) = Box::pin(self.connect(&network)).await?;
+        let (registry, spares) = Box::pin(self.connect(&network, out)).await?;
         let registry = self.basis.apply_to(registry.with_reporter(Arc::new(out)))?;
         let Some(config) = self.configuration()? else { return Ok(registry) };
         // In the node's order: its other clients, those for history, its checkpoint.
@@ -93,9 +140,9 @@ impl ChainArgs {
         })
     }
 
-    /// Connects to the first execution client that works. Also returns those after it.
-    async fn connect(&self, network: &NetworkRules) -> anyhow::Result<(Registry, Vec<String>)> {
-        let mut clients = self.execution_urls()?.into_iter();
+    /// Connects to the best execution client that works. Also returns those that it has not given up.
+    async fn connect(&self, network: &NetworkRules, out: Output) -> anyhow::Result<(Registry, Vec<String>)> {
+        let mut clients = best_first(self.execution_urls()?, network, out).await.into_iter();
         let mut first_failure = None;
         while let Some(url) = clients.next() {
             match Registry::open(&url, network).await {

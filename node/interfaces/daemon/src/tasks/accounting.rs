@@ -167,6 +167,11 @@ impl Accounting {
                             .await?
                     }
                 };
+                // A client that stands still would confirm old balances for ever.
+                let applied = registry.status().block.map_or(0, |block| block.number);
+                if open.block_number().await? < applied {
+                    return Ok(None);
+                }
                 if let Some(operator) = selection.operator(&registry.set()) {
                     self.read_earnings(&open, operator, round).await;
                 }

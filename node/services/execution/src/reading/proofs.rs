@@ -53,7 +53,7 @@ pub async fn prove(
 ) -> Result<(Header, Vec<ReceiptProof>), ReadError> {
     let header = old_header(client, number, head).await?.ok_or(ReadError::Pruned(number))?;
     let mut outcome = prove_from(client, query, &header).await;
-    for other in &client.fallbacks {
+    for other in client.fallbacks_in_order() {
         if outcome.is_ok() {
             break;
         }
@@ -66,7 +66,7 @@ pub async fn prove(
         outcome = match answer {
             Err(ReadError::Pruned(_)) => outcome,
             Err(ReadError::Call(error)) => {
-                other.disconnect();
+                other.failed();
                 let name = other.name();
                 Err(CallError::Lost(format!("{name} failed to return block {number}: {error}")).into())
             }

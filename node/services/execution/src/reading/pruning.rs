@@ -12,7 +12,9 @@ use super::{ReadError, WINDOW, inconsistent, whole};
 use crate::{CallError, Client, Header, Query, RawLog};
 
 /// Depth below the head where receipts may not be there yet, as behind a load balancer.
-pub(super) const RECENT: u64 = 64;
+pub(crate) const RECENT: u64 = 64;
+/// Depth of the block by which a client is checked. The very newest may be announced before it is served.
+const CHECKED_DEPTH: u64 = 2;
 /// Headers per request in the search for a block with transactions.
 const SAMPLE: u64 = 100;
 
@@ -125,4 +127,19 @@ pub async fn has_history(mut client: Client, block: u64) -> Result<bool, CallErr
     client.is_for_history = true;
     let Some(header) = client.kept_header(block).await? else { return Ok(false) };
     has_block(&client, block..=block, &header).await
+}
+
+/// Asks the client for one recent block in each way that a read needs: its header, a range of logs, and all
+/// of its logs.
+///
+/// # Errors
+/// One of them is not given.
+pub async fn check_serves_blocks(client: &Client, head: &Header) -> Result<(), CallError> {
+    let number = head.number().saturating_sub(CHECKED_DEPTH);
+    if Box::pin(has_block(client, number..=number, head)).await? {
+        return Ok(());
+    }
+    Err(CallError::Contradiction(format!(
+        "it does not return the header, logs or receipts of block {number}"
+    )))
 }

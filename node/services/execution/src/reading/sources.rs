@@ -51,7 +51,7 @@ pub(super) async fn read(
     };
     last = last.min(last_missing_block(client, block, asked.head).await?);
     let mut outcome = ReadError::Pruned(block);
-    for other in &client.fallbacks {
+    for other in client.fallbacks_in_order() {
         let answer = match other.client(client).await {
             // An unreachable fallback client is skipped.
             Err(_) if !other.is_for_history => continue,
@@ -148,13 +148,17 @@ pub async fn can_read(client: &Client, number: u64, head: &Header) -> Result<boo
     Ok(is_recent || Box::pin(header_from_any_client(client, number, Some(head))).await?.is_some())
 }
 
-/// Fetches the header of block `number` (at most `head`) from the first client that has it.
+/// Fetches the header of block `number` from the first client that has it; `None` beyond `head`.
 ///
 /// # Errors
 /// The active client or a history client fails.
 pub async fn old_header(client: &Client, number: u64, head: &Header) -> Result<Option<Header>, CallError> {
     if head.number().saturating_sub(number) < pruning::RECENT {
-        return client.header(number).await;
+        return if number > head.number() {
+            Ok(None)
+        } else {
+            client.existing_header(number).await.map(Some)
+        };
     }
     Box::pin(header_from_any_client(client, number, None)).await
 }
@@ -181,7 +185,7 @@ async fn header_from_any_client(
     head: Option<&Header>,
 ) -> Result<Option<Header>, CallError> {
     let mut outcome = Ok(header_if_kept(client, block, head).await?);
-    for other in &client.fallbacks {
+    for other in client.fallbacks_in_order() {
         if matches!(outcome, Ok(Some(_))) {
             break;
         }
@@ -199,6 +203,6 @@ async fn header_from_any_client(
 
 /// Disconnects a failed fallback; returns the error.
 fn fallback_error(other: &Fallback, block: u64, error: &ReadError) -> CallError {
-    other.disconnect();
+    other.failed();
     CallError::Lost(format!("it lacks block {block}, and {} failed to return it: {error}", other.name()))
 }

@@ -86,6 +86,12 @@ impl World {
 
     /// Proven registrations and fee recipients, why not more, and how often receipts were asked for.
     async fn run(&self, history: &[&Self]) -> ((usize, usize), Option<MissingProofs>, u64) {
+        let history: Vec<_> = history.iter().map(|other| other.server.http()).collect();
+        self.run_with(Clients::new(&[self.server.http()], Duration::from_secs(60)).with_history(&history))
+            .await
+    }
+
+    async fn run_with(&self, clients: Clients) -> ((usize, usize), Option<MissingProofs>, u64) {
         let mut rows: Vec<Row> = (1..).zip(REGISTERED).map(row).map(Row::Registration).collect();
         let owner = |&owner: &Address| Row::Owner(Owner { owner, fee_recipient: RECIPIENT, next_nonce: 5 });
         rows.extend(self.owners.iter().map(owner));
@@ -100,8 +106,6 @@ impl World {
         };
         checkpoint::write(head, &rows, &mut file).unwrap();
         let (head, wanted) = Wanted::of_file(file.as_slice()).unwrap();
-        let history: Vec<_> = history.iter().map(|other| other.server.http()).collect();
-        let clients = Clients::new(&[self.server.http()], Duration::from_secs(60)).with_history(&history);
         let (coverage, missing) =
             Collector::new(self.store.clone(), head, wanted, 1).run(&clients, &Silent).await;
         let asked =
@@ -189,4 +193,14 @@ async fn a_fee_recipient_whose_block_cannot_be_had_costs_no_other() {
     let (proven, missing, _) = world.run(&[]).await;
     assert_eq!((proven, world.stored()), ((5, 2), vec![10, 20, 30, 40, 45, CHOSEN, 250]));
     assert!(missing.unwrap().to_string().contains("receipts of block 50"));
+}
+
+#[tokio::test]
+async fn what_one_client_fails_to_give_is_asked_of_the_next() {
+    let ill = World::new().await;
+    ill.backend.script().refuses_logs = true;
+    let spare = World::new().await;
+    let clients = Clients::new(&[ill.server.http(), spare.server.http()], Duration::from_secs(60));
+    let (proven, missing, _) = ill.run_with(clients).await;
+    assert_eq!((proven, missing), ((5, 1), None));
 }

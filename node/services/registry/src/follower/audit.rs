@@ -136,12 +136,11 @@ impl ResyncTask {
                 Err(error) => error,
             };
             let name = clients.name(place);
-            if second.cursor() == before {
-                clients.failed(&name);
-            } else {
+            if second.cursor() != before {
                 clients.worked(&name);
                 pruned.reset();
             }
+            clients.failed(&name);
             if let ResyncError::Read(ReadError::Pruned(block)) = error {
                 if pruned.failures() == 0 {
                     self.report_no_history(terms, sampled, Some(block));
@@ -242,7 +241,7 @@ async fn sample_of(
     rules: &NetworkRules,
     first: u64,
 ) -> Result<Sample, ReadError> {
-    let client = Resync::connect(clients, place, rules).await?;
+    let client = Resync::on_chain(clients.connect(place).await?, rules).await?;
     let head = client.head().await?;
     let numbers = first..=head.number().saturating_sub(REORG_MARGIN);
     reading::sample(&client, &survey::receipt_query(rules.contract), numbers, &head).await
@@ -284,7 +283,8 @@ impl Audit {
 /// Whether one of these clients answers, and they have the contract's first block.
 async fn has_history(clients: &Clients, rules: &NetworkRules) -> bool {
     for place in clients.by_failures() {
-        if let Ok(client) = Resync::connect(clients, place, rules).await
+        if let Ok(client) = clients.connect(place).await
+            && let Ok(client) = Resync::on_chain(client, rules).await
             && let Ok(head) = client.head().await
             && let Ok(has) = reading::can_read(&client, rules.deploy_block, &head).await
         {

@@ -201,6 +201,10 @@ impl Follower {
                 self.checkpoints.pauses.reset();
                 return Ok(());
             }
+            // Each client gets one attempt before the history is read in the checkpoint's place.
+            Ok(Err(NotTaken::Unconfirmed(why))) if self.clients.has_other_without_failure(&client.name) => {
+                return Err(self.leave(client, why));
+            }
             Ok(Err(why)) => Problem::Checkpoint { reason: why.to_string() },
             Err(FollowError::Internal(error)) => {
                 let problem = Problem::Internal { reason: error.to_string() };
@@ -305,7 +309,7 @@ impl Follower {
         let mut seeker = self.seeker(confirmed.search(&taken), operator, taken.basis().block);
         // If trusted, shares don't wait for clients.
         seeker.asks_clients = unproven == UnprovenShares::Hold;
-        let SearchOutcome { search, missing } = seeker.run(client).await;
+        let SearchOutcome { search, missing, .. } = seeker.run(client).await;
         self.checkpoints.seeking.pause_after(&search);
         taken.add_proofs(search);
         Ok((taken, missing))

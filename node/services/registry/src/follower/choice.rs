@@ -1,21 +1,24 @@
 //! Which execution client is followed.
+//!
+//! A client is left as soon as it fails, or a spare delivers what it does not: the answer to an overdue
+//! request, a newer head, or a finalized block. It then comes last in the order, and is not returned to while
+//! the client in use delivers.
 
 use std::sync::Arc;
+use std::time::Instant;
 
-use execution::{CallError, Client, Syncing};
+use common::time::unix_seconds;
+use execution::{CallError, Client, Header, Syncing};
 
 use super::{FollowError, Follower, Result, staleness, unreachable_problem};
 use crate::error::RegistryError;
-use crate::follower::status::Problem;
+use crate::follower::status::{ClientFailure, Problem};
 
 /// A client that reports being more blocks behind than this is used only if there is no other.
 const TOLERATED_BEHIND: u64 = 5;
 
-/// The chosen client, and whether it is a fallback.
-pub(super) struct ChosenClient {
-    pub client: Arc<Client>,
-    pub is_second_best: bool,
-}
+/// Polls between two comparisons of a late head with those of the spares.
+const COMPARE_EVERY: u32 = 3;
 
 /// A client that serves our contract.
 struct ConnectedClient {
@@ -34,11 +37,11 @@ impl Follower {
     }
 
     /// Connects to the first usable execution client. Clients with a problem or without our blocks rank
-    /// lower, and those that failed in use come last.
+    /// lower, and those that rest after repeated failures come last.
     ///
     /// On a chain with few blocks all heads are old most of the time, so among those with a problem the
     /// newest head wins.
-    pub(super) async fn connect(&mut self) -> Result<ChosenClient> {
+    pub(super) async fn connect(&mut self) -> Result<Arc<Client>> {
         self.setup.rules.layouts().map_err(|error| FollowError::Fatal(error.into()))?;
         let mut worst = Problem::Starting;
         let (mut second_best, mut last_resort) = (None::<(Arc<Client>, u64)>, None);
@@ -46,18 +49,21 @@ impl Follower {
         for place in self.clients.by_failures() {
             match self.try_client(place).await {
                 Ok(ConnectedClient { client, head_time, problem }) => {
-                    let has_failed = self.clients.has_failed(place);
-                    if problem.is_none() && !has_failed && !self.diverged.contains(&*client.name) {
-                        return Ok(ChosenClient { client, is_second_best: false });
+                    let is_resting = self.clients.is_resting(place);
+                    if problem.is_none() && !is_resting && !self.diverged.contains(&*client.name) {
+                        return Ok(client);
                     }
-                    if has_failed {
+                    if is_resting {
                         last_resort.get_or_insert(client);
                     } else if second_best.as_ref().is_none_or(|(_, newest)| head_time > *newest) {
                         second_best = Some((client, head_time));
                     }
                     worst = problem.unwrap_or(worst);
                 }
-                Err(FollowError::Client(problem)) => worst = problem,
+                Err(FollowError::Client(problem)) => {
+                    self.note_problem(&self.clients.name(place), &problem);
+                    worst = problem;
+                }
                 Err(FollowError::Fatal(error)) => {
                     tracing::warn!(%error, "execution client skipped");
                     unfit.push(error);
@@ -71,13 +77,67 @@ impl Follower {
         {
             return Err(FollowError::Fatal(error));
         }
-        if second_best.is_none() {
-            // All have failed: restart from the first.
-            self.clients.forgive();
+        second_best.map(|(client, _)| client).or(last_resort).ok_or(FollowError::Client(worst))
+    }
+
+    /// Whether a newer block than this one is overdue.
+    pub(super) fn is_late(&self, head: &Header) -> bool {
+        unix_seconds().saturating_sub(head.timestamp()) > self.timing.late_after.as_secs()
+    }
+
+    /// Leaves a client whose head is late, if a spare has a newer one.
+    pub(super) async fn compare_heads(&mut self, client: &Client, head: &Header) -> Result<()> {
+        let pause = self.timing.poll.saturating_mul(COMPARE_EVERY);
+        if !self.is_late(head) || self.compared_at.is_some_and(|at| at.elapsed() < pause) {
+            return Ok(());
         }
-        let client =
-            second_best.map(|(client, _)| client).or(last_resort).ok_or(FollowError::Client(worst))?;
-        Ok(ChosenClient { client, is_second_best: self.clients.count() > 1 })
+        self.compared_at = Some(Instant::now());
+        for theirs in client.spare_heads().await {
+            // After empty slots, the next block reaches one client a moment before the other.
+            let is_under_way = theirs.header.parent_hash == head.hash && !self.is_late(&theirs.header);
+            if theirs.header.timestamp() > head.timestamp() && !is_under_way {
+                let why = format!(
+                    "its head is block {}, while {} has block {}",
+                    head.number(),
+                    theirs.spare,
+                    theirs.header.number()
+                );
+                return Err(self.leave(client, why));
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives up a client for the next one, at once: what was read from it is in order.
+    pub(super) fn leave(&mut self, client: &Client, why: String) -> FollowError {
+        self.note_failure(&client.name, why);
+        FollowError::SwitchClient
+    }
+
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the others have no reason apart from their text")]
+    pub(super) fn note_problem(&mut self, name: &str, problem: &Problem) {
+        match problem {
+            // The checkpoint may be at fault, so the client only loses its turn.
+            Problem::Checkpoint { .. } => self.clients.failed(name),
+            Problem::Unreachable { reason, .. }
+            | Problem::Inconsistent { reason, .. }
+            | Problem::NotUsable { reason, .. } => self.note_failure(name, reason.clone()),
+            _ => self.note_failure(name, problem.to_string()),
+        }
+    }
+
+    /// Puts a client last in the order, and names it in the status and the log.
+    fn note_failure(&mut self, name: &str, why: String) {
+        self.clients.failed(name);
+        if self.clients.count() == 1 {
+            return;
+        }
+        let is_known = self.senders.status.borrow().failures.get(name).is_some_and(|last| last.why == why);
+        if !is_known {
+            tracing::warn!(client = %name, %why, "execution client failed: trying the others");
+        }
+        let failure = ClientFailure { at: Instant::now(), why };
+        self.senders.status.send_modify(|status| drop(status.failures.insert(name.to_owned(), failure)));
     }
 
     /// Connects to a client and checks that it serves our contract. A client that is behind comes with that
@@ -85,8 +145,8 @@ impl Follower {
     async fn try_client(&mut self, place: usize) -> Result<ConnectedClient> {
         let name = self.clients.name(place);
         let failed = |error: CallError| FollowError::Client(unreachable_problem(&name, &error));
-        let client = self.clients.connect(place).await.map_err(failed)?;
         let rules = Arc::clone(&self.setup.rules);
+        let client = self.clients.connect_raced(place, rules.chain_id).await.map_err(failed)?;
         let found = client.chain_id().await.map_err(failed)?;
         if found != rules.chain_id {
             let expected = rules.chain_id;

@@ -55,8 +55,10 @@ pub struct Timing {
     /// An older head is unhealthy. At least the age at which attestations and blocks stop: until then the
     /// chain may just have few blocks.
     pub stale_after: Duration,
-    /// Switch to another client, if any, when the head is older than this. Well below the age at which
-    /// signing stops.
+    /// A head of this age is compared with those of the other clients, and a client that fails to give the
+    /// newest blocks for this long is left. Well below the age at which signing stops.
+    pub late_after: Duration,
+    /// While the head is older than this, the clients are connected anew at this interval.
     pub leave_after: Duration,
     /// Number of recent blocks verified against their headers before the first duties. On a first start,
     /// older blocks are read from the clients' log index, which takes a minute or two, and verified while
@@ -66,8 +68,8 @@ pub struct Timing {
 
 impl Timing {
     /// Defaults for a network: six polls per slot, stale after an epoch and a slot (396 s on public networks)
-    /// but no fewer than 25 slots, client switch after 8. A first start verifies the last 10,000 blocks
-    /// before duties begin: more than a day of a public network, and all of a local one.
+    /// but no fewer than 25 slots, late after 2, connected anew after 8. A first start verifies the last
+    /// 10,000 blocks before duties begin: more than a day of a public network, and all of a local one.
     #[must_use]
     pub fn of(rules: &NetworkRules) -> Self {
         let slot = rules.times().slot();
@@ -80,6 +82,7 @@ impl Timing {
             backoff_least: Duration::from_millis(500),
             backoff_most: Duration::from_secs(10),
             stale_after: slot.saturating_mul(stale_slots),
+            late_after: slot * 2,
             leave_after: slot * 8,
             proven_first: 10_000,
         }

@@ -127,6 +127,15 @@ impl Probe {
         Box::pin(find).await.map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
     }
 
+    /// Checks that the client gives the header, logs and receipts of a recent block.
+    ///
+    /// # Errors
+    /// It does not.
+    pub async fn check_serves_blocks(&self) -> Result<(), ProbeError> {
+        let check = async { reading::check_serves_blocks(&self.client, &self.client.head().await?).await };
+        Box::pin(check).await.map_err(|error| ProbeError::Failed(format!("{}: {error}", self.name)))
+    }
+
     /// Advice, with this client's flags, if it lacks the contract's first block.
     pub async fn advice_on_history(&self) -> &'static str {
         self.client.advice_on_history().await

@@ -15,7 +15,7 @@ use alloy_primitives::{Bytes, U64};
 use checkpoint::{ProofReader, ProofStore};
 use common::Backoff;
 use execution::reading::{self, ReadError};
-use execution::{BlockRef, CallError, Client, Header, Query};
+use execution::{BlockRef, CallError, Client, Clients, Header, Query};
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
@@ -76,8 +76,11 @@ pub(super) struct SearchOutcome {
     pub search: Search,
     /// Why proofs are still missing, and what to do.
     pub missing: Option<String>,
+    /// The client failed, so another may find more.
+    pub has_client_failed: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct ProofFetcher {
     search: Search,
     operator: OperatorId,
@@ -103,15 +106,37 @@ impl ProofFetcher {
     pub(super) async fn run(mut self, client: &Client) -> SearchOutcome {
         let before = self.search.clone();
         let asked = Box::pin(self.ask_all(client)).await;
+        let mut has_client_failed = asked.is_err();
         self.troubles.extend(asked.err().map(|error| error.to_string()));
         // Check for a reorg meanwhile.
         let header = client.kept_header(self.last.number).await.ok().flatten();
         if header.is_none_or(|header| header.hash != self.last.hash) {
             self.troubles.push(format!("the execution client does not confirm block {}", self.last.number));
             self.search = before;
+            has_client_failed = true;
         }
         let missing = (!self.search.is_done()).then(|| self.missing_reason());
-        SearchOutcome { search: self.search, missing }
+        SearchOutcome { search: self.search, missing, has_client_failed }
+    }
+
+    /// Runs the search with one client after the other, until one does not fail.
+    async fn run_with_each(self, clients: &Clients) -> SearchOutcome {
+        let mut search = self.search.clone();
+        let mut first_reason = None;
+        for place in clients.by_failures() {
+            let outcome = match clients.connect(place).await {
+                Ok(client) => Box::pin(Self { search, ..self.clone() }.run(&client)).await,
+                Err(error) => {
+                    SearchOutcome { search, missing: Some(error.to_string()), has_client_failed: true }
+                }
+            };
+            if outcome.missing.is_none() || !outcome.has_client_failed {
+                return outcome;
+            }
+            search = outcome.search;
+            first_reason = first_reason.or(outcome.missing);
+        }
+        SearchOutcome { search, missing: first_reason, has_client_failed: true }
     }
 
     fn missing_reason(&self) -> String {
@@ -370,7 +395,7 @@ impl Follower {
     }
 
     /// At the head: applies the last proof search's result, and starts the next when due.
-    pub(super) async fn seek_proofs(&mut self, client: &Client, time: u64) -> Result<()> {
+    pub(super) async fn seek_proofs(&mut self, time: u64) -> Result<()> {
         if !self.checkpoints.seeking.has_listed && self.keeper.as_ref().is_some_and(Keeper::lacks_listing) {
             let report = self.with_keeper(Keeper::list_from_archive).await?;
             self.checkpoints.seeking.has_listed = true;
@@ -397,22 +422,15 @@ impl Follower {
             seeking.pauses.reset();
         }
         seeking.owners = recipients.into_keys().collect();
-        let place = (0..self.clients.count()).find(|place| self.clients.name(*place) == client.name);
-        let (Some((digest, seeker)), Some(place)) = (self.next_seeker(), place) else { return Ok(()) };
+        let Some((digest, seeker)) = self.next_seeker() else { return Ok(()) };
         let clients = self.clients.clone();
-        self.checkpoints.seeking.task.spawn(async move {
-            let sought = match clients.connect(place).await {
-                Ok(client) => seeker.run(&client).await,
-                Err(error) => SearchOutcome { search: seeker.search, missing: Some(error.to_string()) },
-            };
-            (digest, sought)
-        });
+        self.checkpoints.seeking.task.spawn(async move { (digest, seeker.run_with_each(&clients).await) });
         Ok(())
     }
 
     /// Arms the shares a search proved; `time` is the cursor's.
     pub(super) async fn take_proofs(&mut self, digest: Root, sought: SearchOutcome, time: u64) -> Result<()> {
-        let SearchOutcome { search, missing } = sought;
+        let SearchOutcome { search, missing, .. } = sought;
         let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search, time)).await?;
         self.record_report(&report);
         if report.changed || missing != self.senders.status.borrow().proofs_missing {

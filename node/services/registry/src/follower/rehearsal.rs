@@ -167,8 +167,15 @@ pub async fn rehearse(
 impl Follower {
     /// Runs the startup steps up to the first duty, and returns the time of the checkpoint's block.
     async fn rehearse(&mut self) -> Result<u64, NotTaken> {
-        let client = self.connect().await.map_err(not_taken)?.client;
-        let time = self.attempt_checkpoint(&client, None).await.map_err(not_taken)??;
+        let (client, time) = loop {
+            let client = self.connect().await.map_err(not_taken)?;
+            match self.attempt_checkpoint(&client, None).await.map_err(not_taken)? {
+                Err(NotTaken::Unconfirmed(_)) if self.clients.has_other_without_failure(&client.name) => {
+                    self.clients.failed(&client.name);
+                }
+                time => break (client, time?),
+            }
+        };
         let asked = self.keeper.as_ref().and_then(|keeper| keeper.lacks_proofs()).unwrap_or_default();
         let head = client.head().await.map_err(|error| not_taken(connection_error(&client, &error)))?;
         let target = head.number().saturating_sub(self.setup.rules.follow_distance);

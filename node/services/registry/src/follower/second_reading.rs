@@ -208,13 +208,8 @@ impl Resync {
         Arc::clone(&self.writing)
     }
 
-    /// Connects to a client by index, and checks its chain id.
-    pub(super) async fn connect(
-        clients: &Clients,
-        place: usize,
-        rules: &NetworkRules,
-    ) -> Result<Client, CallError> {
-        let client = clients.connect(place).await?;
+    /// Returns the client if it has the network's chain id.
+    pub(super) async fn on_chain(client: Client, rules: &NetworkRules) -> Result<Client, CallError> {
         let (found, expected) = (client.chain_id().await?, rules.chain_id);
         if found != expected {
             return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")));
@@ -232,7 +227,7 @@ impl Resync {
         progress: impl Fn(&mut Self) + Send + Sync,
     ) -> Result<bool, ResyncError> {
         let rules = Arc::clone(&self.setup.rules);
-        let client = Self::connect(clients, place, &rules).await?;
+        let client = Self::on_chain(clients.connect_raced(place, rules.chain_id).await?, &rules).await?;
         let left = rules.follow_distance.max(REORG_MARGIN);
         if let Some(block) = self.confirmed().map(|confirmed| (confirmed.block, confirmed.block_hash))
             && client.kept_header(block.0).await?.is_some_and(|header| header.hash != block.1)

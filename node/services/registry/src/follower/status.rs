@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::sync::Arc;
+use std::time::Instant;
 
 use execution::reading::Cost;
 use execution::{BlockRef, Syncing};
@@ -181,6 +182,15 @@ pub struct Tip {
     pub recipients: BTreeSet<(Address, Address)>,
 }
 
+/// Why an execution client was last left, or passed over, for another.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientFailure {
+    /// When.
+    pub at: Instant,
+    /// What it failed to do.
+    pub why: String,
+}
+
 /// The registry's current status.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RegistryStatus {
@@ -204,6 +214,8 @@ pub struct RegistryStatus {
     pub digest: Option<Root>,
     /// The client in use, without credentials.
     pub endpoint: Option<String>,
+    /// The last failure of each configured client, by its name. A lone client has only [`Self::problem`].
+    pub failures: BTreeMap<String, ClientFailure>,
     /// Events skipped since the process began.
     pub skipped: u64,
     /// Why proofs of our shares or of their fee recipients are missing, and what to do.

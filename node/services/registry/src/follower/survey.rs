@@ -27,8 +27,8 @@ use crate::keeper::{EventBlock, Range, fetch};
 const FILE: &str = "plan.json";
 /// Limit on tracked blocks with events (32 MB). A longer history is read in full.
 const BLOCKS_MOST: usize = 2_000_000;
-/// Failed attempts to query the contract before the history is read in full.
-const ATTEMPTS: u8 = 3;
+/// Failed attempts to query the contract, for each client, before the history is read in full.
+const ATTEMPTS: usize = 3;
 
 /// Events whose absence views can't show.
 pub(super) fn receipt_query(contract: Address) -> Query {
@@ -114,7 +114,7 @@ pub(super) struct Survey {
     /// tuples.
     liquidated: BTreeSet<(Address, Vec<u64>)>,
     events: Vec<(u64, usize)>,
-    attempts: u8,
+    attempts: usize,
 }
 
 impl Survey {
@@ -157,7 +157,7 @@ impl Survey {
         let mut head = client.head().await?;
         if self.cursor.is_none() {
             let answer = at(head.number()).view(view::version_call(), view::read_version).await;
-            answer.map_err(|error| self.call_failed(error))?;
+            answer.map_err(|error| self.call_failed(client, error))?;
         }
         let last = loop {
             let target = head.number().saturating_sub(rules.follow_distance);
@@ -175,7 +175,7 @@ impl Survey {
         };
         let answer = self.ask(at(last.number)).await;
         // Detect a reorg: calls went by number.
-        if client.header(last.number).await?.is_none_or(|header| header.hash != last.hash) {
+        if client.existing_header(last.number).await?.hash != last.hash {
             return Err(ReadError::Reorganised.into());
         }
         match answer {
@@ -184,13 +184,15 @@ impl Survey {
                 Ok(Confirmed { block: last.number, block_hash: last.hash, narrow_until, events })
             }
             Err(ConfirmError::Mismatch(why)) => Err(SurveyError::Doubt(why.0)),
-            Err(ConfirmError::Call(error)) => Err(self.call_failed(error)),
+            Err(ConfirmError::Call(error)) => Err(self.call_failed(client, error)),
         }
     }
 
-    fn call_failed(&mut self, error: CallError) -> SurveyError {
+    /// The clients take turns, and one that cannot be asked does not speak for the others.
+    fn call_failed(&mut self, client: &Client, error: CallError) -> SurveyError {
         self.attempts = self.attempts.saturating_add(1);
-        if matches!(error, CallError::Refused { .. }) || self.attempts >= ATTEMPTS {
+        let each = if matches!(error, CallError::Refused { .. }) { 1 } else { ATTEMPTS };
+        if self.attempts >= client.spare_count().saturating_add(1).saturating_mul(each) {
             return SurveyError::Doubt(format!("the contract cannot be asked: {error}"));
         }
         error.into()

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use execution::reading::ReadError;
-use execution::{Client, Header};
+use execution::{CallError, Client, Header};
 use tokio::task::JoinSet;
 
 use super::Follower;
@@ -41,6 +41,7 @@ struct ReadFailures {
     client: Arc<str>,
     since: Instant,
     count: u32,
+    last: ReadError,
 }
 
 impl TipReader {
@@ -107,15 +108,17 @@ impl Follower {
         if count == FAILURES_BEFORE_WARNING {
             tracing::warn!(client = %client.name, %error, "cannot read the newest execution blocks: attestations and proposals may stop if the chain produces few blocks");
         }
-        self.tip.failing = Some(ReadFailures { client: Arc::clone(&client.name), since, count });
+        self.tip.failing = Some(ReadFailures { client: Arc::clone(&client.name), since, count, last: error });
     }
 
-    /// Whether tip reads have failed on this client for so long that another should be tried. True only once.
-    pub(super) fn should_switch_client(&mut self, client: &Client) -> bool {
-        let (has_others, max_wait) = (self.clients.count() > 1, self.timing.leave_after);
-        let is_long =
-            |failing: &mut ReadFailures| failing.client == client.name && failing.since.elapsed() > max_wait;
-        has_others && self.tip.failing.take_if(is_long).is_some()
+    /// Why tip reads have failed on this client, if another should be tried. Given only once.
+    pub(super) fn lasting_tip_failure(&mut self, client: &Client) -> Option<String> {
+        let failing = self.tip.failing.as_ref().filter(|failing| failing.client == client.name)?;
+        // Blocks may be served a moment after they are announced, but that explains no missing response.
+        let is_silent = matches!(failing.last, ReadError::Call(CallError::Lost(_) | CallError::Timeout));
+        let is_lasting = is_silent || failing.since.elapsed() > self.timing.late_after;
+        let failing = self.tip.failing.take_if(|_| is_lasting && client.spare_count() > 0)?;
+        Some(format!("cannot read its newest blocks: {}", failing.last))
     }
 
     fn publish_tip(&self, set: &ValidatorSet) {

@@ -136,13 +136,13 @@ async fn a_client_that_stands_still_is_left_for_one_that_goes_on() {
     let (first, second) = (Running::start(&halted).await, Running::start(&alive).await);
     let dir = tempfile::tempdir().unwrap();
     let timing =
-        crate::follower::handle::Timing { leave_after: std::time::Duration::from_secs(600), ..timing() };
+        crate::follower::handle::Timing { late_after: std::time::Duration::from_secs(600), ..timing() };
     let urls = vec![first.http(), second.http()];
     let node = Node::start_with(dir.path(), 1, urls, &Spy::new(), rules(), timing);
     assert_eq!(node.at_head(&halted).await.endpoint, Some(format!("http://{}", first.address)));
     // It answers as before, and its newest block is of an hour ago.
     halted.change(|chain| chain.shift(-3600));
-    alive.change(|chain| chain.mine(&[]));
+    alive.change(|chain| chain.mine_empty(2));
     assert_eq!(node.at_head(&alive).await.endpoint, Some(format!("http://{}", second.address)));
 }
 

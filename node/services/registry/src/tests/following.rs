@@ -27,6 +27,7 @@ pub(super) fn timing() -> Timing {
         backoff_least: Duration::from_millis(5),
         backoff_most: Duration::from_millis(50),
         stale_after: Duration::from_secs(3600),
+        late_after: Duration::from_secs(3600),
         leave_after: Duration::from_secs(3600),
         proven_first: u64::MAX,
     }

@@ -15,6 +15,7 @@ mod keeping;
 mod moving;
 mod other_rules;
 mod pacing;
+mod partial_failure;
 mod portions;
 mod pruning;
 mod recipients;
@@ -110,8 +111,6 @@ struct Spy {
     history_version: Mutex<HistoryVersion>,
     /// Since when each share is ours, as it was said at its arming.
     since: Mutex<Vec<Option<u64>>>,
-    /// Whether its committee begins to sign.
-    begins: Mutex<Vec<bool>>,
     /// The first validator of each share.
     claimed: Mutex<BTreeMap<PublicKeyBytes, PublicKeyBytes>>,
     /// Called at each arming, before it is answered.
@@ -129,7 +128,6 @@ impl Spy {
             refuses_disarming: AtomicBool::new(false),
             history_version: Mutex::new(history_version),
             since: Mutex::default(),
-            begins: Mutex::default(),
             claimed: Mutex::default(),
             watch: Mutex::new(None),
         })
@@ -175,7 +173,6 @@ impl Armer for Spy {
             watch(&places);
         }
         self.since.lock().unwrap().extend(shares.iter().map(|share| share.since));
-        self.begins.lock().unwrap().extend(shares.iter().map(|share| share.committee_begins));
         self.answer(Asked::Arm(places, arming))
     }
 
@@ -218,7 +215,13 @@ fn rules() -> Arc<NetworkRules> {
 
 /// As if an older version had written the last blocks: it does not know of the proof, and leaves it behind.
 fn forget_the_proof(dir: &std::path::Path) {
-    let db = store::RegistryDb::open(dir).unwrap();
+    let db = loop {
+        match store::RegistryDb::open(dir) {
+            // The last commit of a killed node is still on its way.
+            Err(store::StoreError::InUse { .. }) => std::thread::sleep(std::time::Duration::from_millis(2)),
+            opened => break opened.unwrap(),
+        }
+    };
     let mut batch = store::Batch::new();
     batch.remove(store::RegistryTable::Cursor, b"proven");
     db.commit(batch).unwrap();

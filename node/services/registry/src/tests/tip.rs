@@ -245,7 +245,7 @@ async fn a_client_that_fails_at_the_tip_is_left_for_one_that_does_not() {
     };
     let (ill, well) = (ahead(), ahead());
     ill.script().unreadable_above = Some(2);
-    let timing = Timing { leave_after: Duration::from_millis(20), ..timing() };
+    let timing = Timing { late_after: Duration::from_millis(20), ..timing() };
     let world = World::with(vec![ill, well], timing, Running::http).await;
     world.leaving().await;
     assert_eq!(world.node.registry.status().endpoint, Some(format!("http://{}", world.servers[1].address)));

@@ -26,6 +26,7 @@ use url::Url;
 
 use super::chain::Chain;
 use super::habits::{Habits, Refused};
+use super::illness::{Illness, Symptom};
 use super::pruning::{self, Pruning};
 use super::{JSON, answer};
 use crate::rpc::{RpcError, number};
@@ -39,6 +40,8 @@ pub struct Script {
     pub habits: Option<Habits>,
     /// Every request and handshake gets this HTTP status alone.
     pub status: Option<u16>,
+    /// It fails some kinds of request, and answers the others.
+    pub illness: Option<Illness>,
     /// A provider before it answers this method with this HTTP status.
     pub forbids: Option<(&'static str, u16)>,
     /// A provider before it answers so many calls of a batch, and throttles the rest.
@@ -237,6 +240,16 @@ impl Backend {
         work(&mut Turn { script, chain: &self.chain(), random: &mut self.random.lock().unwrap() })
     }
 
+    /// Waits as long as its illness delays a request that begins with this call.
+    async fn delay(&self, method: &str, parameters: &Value) {
+        let illness = self.script().illness;
+        if let Some(Symptom::Delay(delay)) =
+            illness.and_then(|illness| illness.symptom_of(method, parameters))
+        {
+            tokio::time::sleep(delay).await;
+        }
+    }
+
     /// Counts a call, and waits while its answer does not come.
     async fn arrives(&self, method: &str, parameters: &Value) {
         let last =
@@ -292,6 +305,10 @@ impl Turn<'_> {
 
     fn call(&mut self, method: &str, parameters: &Value) -> Result<Value, Refused> {
         let (script, first) = (self.script, &parameters[0]);
+        let symptom = script.illness.and_then(|illness| illness.symptom_of(method, parameters));
+        if let Some(answer) = symptom.and_then(Symptom::answer) {
+            return answer;
+        }
         let is_served = match method {
             "eth_getHeaderByNumber" => script.bare_headers,
             "eth_getBlockReceipts" => script.receipts,
@@ -489,6 +506,8 @@ async fn admit(State(backend): State<Arc<Backend>>, request: Request, next: Next
 }
 
 async fn over_http(State(backend): State<Arc<Backend>>, Json(asked): Json<Value>) -> Response {
+    let first = asked.get(0).unwrap_or(&asked);
+    backend.delay(first["method"].as_str().unwrap_or_default(), &first["params"]).await;
     for call in asked.as_array().map_or(std::slice::from_ref(&asked), Vec::as_slice) {
         backend.arrives(call["method"].as_str().unwrap(), &call["params"]).await;
     }
@@ -506,6 +525,7 @@ fn over_websocket(backend: &Arc<Backend>) -> RpcModule<Backend> {
     for method in methods.split(' ') {
         let registered = module.register_async_method(method, move |parameters, backend, _| async move {
             let parameters: Value = parameters.parse().unwrap_or_default();
+            backend.delay(method, &parameters).await;
             backend.arrives(method, &parameters).await;
             let answer = backend.turn(|turn| {
                 match (turn.happens(turn.script.throttles), turn.happens(turn.script.breaks)) {

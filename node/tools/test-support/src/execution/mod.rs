@@ -6,6 +6,7 @@ pub mod chain;
 pub mod client;
 pub mod events;
 pub mod habits;
+pub mod illness;
 pub mod proxy;
 pub mod pruning;
 

@@ -90,6 +90,7 @@ fn timing(proven_first: u64) -> Timing {
         backoff_least: Duration::from_millis(2),
         backoff_most: Duration::from_millis(20),
         stale_after: Duration::from_secs(3600),
+        late_after: Duration::from_secs(3600),
         leave_after: Duration::from_secs(3600),
         proven_first,
     }

@@ -138,3 +138,17 @@ fn a_reorganisation_between_batches_stops_the_run() {
         assert_eq!(chain.events().into_iter().filter(is_added).count(), registered);
     }
 }
+
+#[test]
+fn a_first_client_that_fails_in_part_is_passed_over_and_named() {
+    let chain = Chain::start(&[]);
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(REGISTER);
+    let list = format!("cluster list --owner {OWNER}");
+    for failing in ["eth_getLogs", "eth_getBlockByNumber"] {
+        let ill = proxy::before(chain.rpc, move |method, _| (method == failing).then_some(Value::Null)).0;
+        chain.configure(&format!("{ill}', '{}", chain.url), "");
+        let listed = chain.plain(&list);
+        assert!(listed.code == 0 && listed.stderr.contains(&ill), "{failing}: {}", listed.stderr);
+    }
+}

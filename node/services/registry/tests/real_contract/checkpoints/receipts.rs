@@ -522,3 +522,14 @@ async fn of_an_owners_choices_after_the_checkpoint_the_last_two_are_kept() {
         expected.map(|(by, recipient)| (account(by).address(), Address::repeat_byte(recipient)))
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_checkpoint_that_one_client_cannot_confirm_is_confirmed_by_the_next() {
+    let world = World::new();
+    let file = world.checkpoint().await;
+    // Every call of the contract is refused.
+    world.calls.set(|parameters| parameters[1] = json!("0xffffff")).unwrap();
+    let node = Node::with_spare(&world, &file, &world.chain.anvil.url);
+    until(|| node.registry.status().block_time.is_some()).await;
+    assert!(node.registry.completeness().borrow().checkpoint.is_some(), "the history was read instead");
+}
