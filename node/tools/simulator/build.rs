@@ -27,10 +27,11 @@ const CRATES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Rules of other crates that need no connection: which beacon node is believed, what `beacon` makes of wrong dates, how it publishes a block and its payload, which shares
+/// Rules of other crates that need no connection: which beacon node is believed, which calls it leaves unanswered, what `beacon` makes of wrong dates, how it publishes a block and its payload, which shares
 /// `registry` proves or holds back after a checkpoint, and how `daemon` takes over after a restore. Each with its name here, what `crate` means in it, and the names that mean something else.
-const FILES: [(&str, &str, &str, &str); 6] = [
+const FILES: [(&str, &str, &str, &str); 7] = [
     ("belief", "services/beacon/src/belief.rs", "doubles::beacon::inside", "doubles::tokio"),
+    ("routes", "services/beacon/src/node/routes.rs", "doubles::beacon::inside", "doubles::tokio"),
     ("sightings", "services/beacon/src/node/sightings.rs", "doubles::beacon::inside", ""),
     ("publication", "services/beacon/src/ask/publication.rs", "doubles::beacon::inside", "doubles::tokio"),
     ("word", "services/registry/src/state/word.rs", "doubles::registry::inside", ""),

@@ -5,7 +5,7 @@ mod committees;
 mod tests;
 
 use stateright::{Model, Property};
-use vault::rules::is_slashable_pair;
+use vault::rules::{VoteEpochs, is_slashable_pair};
 
 use self::chain::{Branch, Chain, START, Shape, Split, after, epoch};
 use self::committees::{Operator, Share, Vote};
@@ -341,7 +341,10 @@ impl Model for Handovers {
         let mut properties = vec![
             Property::always(NO_DOUBLE, |_, world: &World| world.pairs().all(|(old, new)| old.1 != new.1)),
             Property::always(NO_SURROUND, |_, world: &World| {
-                world.pairs().all(|(old, new)| old.1 == new.1 || !is_slashable_pair(old, new))
+                world.pairs().all(|(old, new)| {
+                    old.1 == new.1
+                        || !is_slashable_pair(VoteEpochs::new(old.0, old.1), VoteEpochs::new(new.0, new.1))
+                })
             }),
             Property::sometimes(
                 "the new committee begins two epochs after the registration",

@@ -22,7 +22,7 @@ use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::invariants::Invariant;
 use crate::invariants::possible::Owed;
-use crate::scenario::{Change, Choice, Fault, Kind, Publisher, Reorg, Scenario, Setup};
+use crate::scenario::{Change, Choice, Fault, Kind, Publisher, Reorg, SECOND_SIGNER_SEEDS, Scenario, Setup};
 use crate::search::{Search, seeds_with};
 use crate::{executor, fixture, history, injection, laws, theory};
 
@@ -58,7 +58,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 53] = [
+const NEEDS: [(&str, &[&str]); 54] = [
     ("other-instance-justifies", &["OtherInstance"]),
     ("second-request-outwaits-go-nodes", &["BeaconSwitched", "Silent", r#""Go""#]),
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
@@ -99,6 +99,7 @@ const NEEDS: [(&str, &[&str]); 53] = [
     ("copy-of-a-removed-share-signs", &["CopyAndOriginal"]),
     ("lie-outlasts-the-audit", &["CopyAlone"]),
     ("second-registration-signs", &["IgnoredRegistration"]),
+    ("deaf-in-the-wait", &["GoNodesStop"]),
     ("early-messages-dropped", &[r#""clock_ms":-"#]),
     ("slot-begun-by-a-fast-clock", &["OldGo"]),
     ("last-round-times-out", &[r#""building_ms":2000"#]),
@@ -150,8 +151,8 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a second signer is not joined, and without the rule it is", &|| {
             second_signer::holds_and_is_needed(search)
         }),
-        ("a spare or a neighbour costs no duty, and a spare leads into no split", &|| {
-            laws::run(search, 0..LAW_SEEDS)
+        ("a spare, a neighbour or a partial failure costs no duty, and a spare leads into no split", &|| {
+            laws::run(search, 0..LAW_SEEDS, "")
         }),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
@@ -281,7 +282,9 @@ fn shrinking(search: Search) -> Result<()> {
 
 /// Any change of the product shifts the schedule, so each fixture runs with other noise too. One that is named after a defect must fail with it.
 fn fixtures_pass(folder: &Path) -> Result<()> {
-    for defect in injection::defects().filter(|defect| ["blocks", "payloads"].contains(&defect.rule)) {
+    for defect in injection::defects()
+        .filter(|defect| ["blocks", "payloads", second_signer::RULE].contains(&defect.rule))
+    {
         ensure!(folder.join(defect.name).with_extension("json").exists(), "{} has no fixture", defect.name);
     }
     for path in fixture::all(folder)? {
@@ -314,17 +317,17 @@ pub fn defects(search: Search) -> Result<()> {
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
     let single = injection::defects()
-        .filter(|defect| {
-            !defect.is_masked && ![laws::RULE, overload::RULE, second_signer::RULE].contains(&defect.rule)
-        })
+        .filter(|defect| !defect.is_masked && ![laws::RULE, overload::RULE].contains(&defect.rule))
         .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
     let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));
     for (names, rule, only) in single.chain(combined) {
         let inject = |names| only.into_iter().fold(Injection::of(names), Injection::checking_only);
         let search = Search { injection: inject(names), keep_going: false, ..search };
         let needs = NEEDS.iter().find(|(name, _)| *name == names[0]).map_or(&[][..], |(_, words)| words);
-        let first_from = |seed| search.run(seeds_with(seed..DEFECT_SEEDS, needs)).violations.pop_first();
-        let mut found = first_from(0);
+        let first = if rule == second_signer::RULE { SECOND_SIGNER_SEEDS } else { 0 };
+        let first_from =
+            |seed| search.run(seeds_with(seed..first + DEFECT_SEEDS, needs)).violations.pop_first();
+        let mut found = first_from(first);
         // A seed that fails without the first defect too does not show that defect.
         while let Some((seed, _)) = found
             && history::run(&Scenario::of_seed(seed), inject(&names[1..])).violation.is_some()

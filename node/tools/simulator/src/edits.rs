@@ -65,6 +65,7 @@ pub const GO_HABITS: &[(&str, &str)] = &[
     ("wrong-payee-proposed", "is_go"),
     ("payload-left-to-the-leader", "is_go"),
     ("second-signer-ignored", "is_go"),
+    ("deaf-in-the-wait", "is_go"),
 ];
 
 pub const PROBES: &[Probe] = &[
@@ -89,19 +90,14 @@ pub const PROBES: &[Probe] = &[
         call: "block_requested(&request.header)",
     },
     Probe {
-        file: "services/vault/src/vault.rs",
-        after: "self.signing_job(*signer, root)).collect();",
-        call: "sync_requested(root, beacon_block_root)",
-    },
-    Probe {
-        file: "services/vault/src/vault.rs",
-        after: "&self.chain));",
+        file: "services/vault/src/sign.rs",
+        after: "let mut job = self.signing_job(request.signer, root);",
         call: "object_requested(job.root, &request.object)",
     },
     Probe {
         file: "services/vault/src/served.rs",
-        after: "let job = |&Request { signer, ref message }: &Request| {",
-        call: "signer_asked(message, self.chain_rules())",
+        after: "let signer = request.signer;",
+        call: "signer_asked(request, self.chain_rules())",
     },
     Probe {
         file: "rules/duty/src/runner/post.rs",
@@ -275,7 +271,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "floor-without-the-next-block",
         rule: "slashing",
-        file: "orchestration/operator/src/safety/arming.rs",
+        file: "orchestration/operator/src/safety/share_loader.rs",
         sound: "now.next()",
         broken: "now",
         is_masked: false,
@@ -500,8 +496,8 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "optimistic-head-signed",
         rule: "optimism",
-        file: "orchestration/operator/src/committee/signing/signer.rs",
-        sound: "if with_payload { beacon.is_payload_unverified(head) } else { beacon.is_unverified(head) }",
+        file: "orchestration/operator/src/safety/signing_guards.rs",
+        sound: "block.is_optimistic(&self.beacon)",
         broken: "false",
         is_masked: false,
     },
@@ -559,7 +555,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "waiting-share-holds-registry",
         rule: "arming",
-        file: "orchestration/operator/src/safety/arming.rs",
+        file: "orchestration/operator/src/safety/share_loader.rs",
         sound: "self.temporary_watermarks(since, arming)",
         broken: "None::<WatermarkFloor>",
         is_masked: false,
@@ -704,7 +700,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "slot-begun-by-a-fast-clock",
         rule: "blocks",
         file: "orchestration/operator/src/schedule.rs",
-        sound: "self.context.guards.clock_state().send_delay_ms()",
+        sound: "self.context.monitors.clock_state().send_delay_ms()",
         broken: "0",
         is_masked: false,
     },
@@ -728,7 +724,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "old-parent-signed",
         rule: "blocks",
         file: "orchestration/operator/src/committee/blocks/check.rs",
-        sound: "self.guards.heads.check_parent(parent, slot)",
+        sound: "self.monitors.heads.check_parent(parent, slot)",
         broken: "ParentCheck::Plausible",
         is_masked: false,
     },
@@ -917,6 +913,14 @@ pub const DEFECTS: &[Defect] = &[
         is_masked: false,
     },
     Defect {
+        name: "silent-lead-locks-spares-out",
+        rule: "laws",
+        file: "services/beacon/src/belief/compare.rs",
+        sound: "read_untold_heads(chains, (0..node.0).map(NodeId)).await",
+        broken: "let belief = read_untold_heads(chains, (0..node.0).map(NodeId)).await; if belief.reports[..node.0].iter().any(|lead| lead.is_serving && lead.has_untold_head()) { return false; } belief",
+        is_masked: false,
+    },
+    Defect {
         name: "largest-committee-probed",
         rule: "laws",
         file: "orchestration/operator/src/intake/duplicate_search.rs",
@@ -946,6 +950,22 @@ pub const DEFECTS: &[Defect] = &[
         file: "services/vault/src/brake.rs",
         sound: "pause.holds_in(epoch)",
         broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "old-registration-not-watched",
+        rule: "second signer",
+        file: "orchestration/operator/src/safety/share_loader.rs",
+        sound: "wait_end.or(without_wait)",
+        broken: "wait_end.filter(|from| from.next() > self.clock.epoch_of(now))",
+        is_masked: false,
+    },
+    Defect {
+        name: "deaf-in-the-wait",
+        rule: "second signer",
+        file: "orchestration/operator/src/schedule/plan.rs",
+        sound: "plan.committee_duties.push(attestation)",
+        broken: "plan.committee_duties.extend((self.may_attest)(own.share, epoch).then_some(attestation))",
         is_masked: false,
     },
 ];

@@ -1,6 +1,7 @@
 //! Runs one scenario, with the invariants checked after every event.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::panic::{self, AssertUnwindSafe};
 
@@ -33,6 +34,9 @@ pub struct History {
     pub on_chain: world::OnChain,
     pub results: world::results::Results,
     pub other_sources: Vec<i64>,
+    /// The slots of blocks whose payload did not follow in time.
+    pub lost_payloads: Vec<u64>,
+    pub ill_requests: BTreeMap<&'static str, u64>,
 }
 
 /// Makes a panic within a history a violation, also one that the product catches.
@@ -85,6 +89,9 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     }));
     IS_RUNNING.set(false);
     let totals = world::with(|world| Totals::of(world, events, world.trace.finish()));
+    let lost_payloads = world::with(|world| {
+        payloads::fates(world).filter(|(_, fate)| !fate.is_on_chain).map(|(slot, _)| slot).collect()
+    });
     for host in 0..hosts {
         executor::kill(host, world::with(|world| world.machines[host].process.take()));
     }
@@ -92,8 +99,10 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     let on_chain = world::with(|world| std::mem::take(&mut world.on_chain));
     let results = world::with(|world| std::mem::take(&mut world.results));
     let other_sources = world::with(|world| std::mem::take(&mut world.other_sources));
+    let ill_requests = world::with(|world| std::mem::take(&mut world.ill_requests));
     WORLD.set(None);
-    History { violation: VIOLATION.take(), totals, builders, on_chain, results, other_sources }
+    let violation = VIOLATION.take();
+    History { violation, totals, builders, on_chain, results, other_sources, lost_payloads, ill_requests }
 }
 
 fn run_until(ms: u64, hosts: usize, events: &mut u64) {

@@ -1,32 +1,43 @@
-//! Three laws, each checked on the histories of a seed. `LAWS.md` states them.
+//! Four laws, each checked on the histories of a seed. `LAWS.md` states them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Result, ensure};
+use beacon::Call;
 use parking_lot::Mutex;
 
 use crate::history::History;
 use crate::injection::{self, Injection};
 use crate::invariants::Invariant;
-use crate::scenario::{BeaconNode, Kind, SLOT_MS, Scenario, VALIDATORS, epoch_of};
+use crate::scenario::{BeaconNode, Kind, Route, SLOT_MS, Scenario, Symptom, VALIDATORS, epoch_of};
 use crate::search::Search;
 use crate::world::beacon_nodes::OWN_BLOCK_LEAD_MS;
-use crate::world::results::Outcome;
+use crate::world::results::{Outcome, Results};
+use crate::world::submissions::NO_SLOT;
 use crate::{fixture, history};
 
 /// What two histories differ by through their noise alone, in milliseconds.
 const JITTER_MS: i64 = 100;
 /// The longest wait for a better block, in milliseconds.
 const BEST_BLOCK_WAIT_MS: i64 = 1_250;
+/// The longest wait for a silent node before a duty goes on without it, in milliseconds.
+const HEDGE_MS: i64 = 1_000;
 /// The rule of the defects that only a law can find.
 pub const RULE: &str = "laws";
+/// From so many seeds on, a request must have met an illness on every route.
+const SEEDS_FOR_ALL_ROUTES: u64 = 100;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Law {
     Rewards,
     Safety,
     Neighbour,
+    Partial,
+}
+
+impl Law {
+    const ALL: [Self; 4] = [Self::Rewards, Self::Safety, Self::Neighbour, Self::Partial];
 }
 
 /// Why a law says nothing about a duty: its own words leave it out.
@@ -35,6 +46,7 @@ enum Outside {
     TwoChains,
     NoCurrentNode,
     BestBlockAwaited,
+    Hedge,
     NoOwnBlock,
 }
 
@@ -50,8 +62,19 @@ enum Verdict {
 #[derive(Default)]
 pub struct Findings {
     duties: BTreeMap<(Law, Verdict), u64>,
-    /// The first of each seed and law that has one, with its scenario.
-    violations: BTreeMap<(u64, Law), (String, Scenario)>,
+    /// The first of each seed and law that has one, with its scenarios.
+    violations: BTreeMap<(u64, Law), (String, Vec<Scenario>)>,
+    routes: BTreeMap<&'static str, Coverage>,
+}
+
+/// How the law of partial failures has tried one route.
+#[derive(Default, Clone, Copy)]
+struct Coverage {
+    /// Pairs in which no other route was ill.
+    alone: u64,
+    with_others: u64,
+    /// Those that met the illness.
+    requests: u64,
 }
 
 /// The verdicts on one seed's duties, and the first violation.
@@ -59,6 +82,7 @@ pub struct Findings {
 struct Judgement {
     verdicts: Vec<Verdict>,
     violation: Option<String>,
+    ill_requests: BTreeMap<&'static str, u64>,
 }
 
 impl Judgement {
@@ -73,6 +97,31 @@ impl Judgement {
         self.verdicts.push(verdict);
         if verdict == Verdict::Violated {
             self.violation.get_or_insert_with(duty);
+        }
+    }
+
+    /// `outside` is asked about each duty that is worse, with its kind, its slot, and both results if it has them.
+    fn compare(
+        &mut self,
+        before: &Results,
+        after: &Results,
+        outside: impl Fn(Kind, i64, Option<(&Outcome, &Outcome)>) -> Option<Outside>,
+    ) {
+        let duties = BTreeSet::from_iter(before.keys().chain(after.keys()));
+        for duty @ &(kind, validator, slot) in
+            duties.into_iter().filter(|(_, validator, _)| *validator < VALIDATORS)
+        {
+            let [before, after] = [before, after].map(|results| results.get(duty));
+            let verdict = if is_worse(before, after) {
+                outside(kind, slot, before.zip(after)).map_or(Verdict::Violated, Verdict::Outside)
+            } else if is_worse(after, before) {
+                Verdict::Better
+            } else {
+                Verdict::Held
+            };
+            self.add(verdict, || {
+                format!("{kind:?} of validator {validator} in slot {slot}: {before:?}, then {after:?}")
+            });
         }
     }
 }
@@ -103,6 +152,13 @@ fn lacks_own_block(day: &Scenario, node: &BeaconNode, slot: i64) -> bool {
         && day.duties.iter().any(|duty| duty.kind == Kind::Block && duty.slot.cast_signed() == slot)
 }
 
+/// Whether the second result is as good as the first, and later by no more than a wait.
+fn is_only_delayed(results: Option<(&Outcome, &Outcome)>, wait_ms: i64) -> bool {
+    results.is_some_and(|(before, after)| {
+        before.worth == after.worth && before.margin_ms - after.margin_ms <= wait_ms + JITTER_MS
+    })
+}
+
 /// `place` is that of the added node. `results` are those without and with it, if the duty has both.
 fn outside_rewards(
     more: &Scenario,
@@ -114,9 +170,6 @@ fn outside_rewards(
     let added = &more.beacon_nodes[place];
     let all = || more.beacon_nodes.iter().filter(|node| node.operators == added.operators);
     let is_slower = || all().any(|node| is_current(node, slot - 1) && node.block_ms < added.block_ms);
-    let is_only_delayed = results.is_some_and(|(before, after)| {
-        before.worth == after.worth && before.margin_ms - after.margin_ms <= BEST_BLOCK_WAIT_MS + JITTER_MS
-    });
     let is_unfit = |node: &BeaconNode| {
         if kind == Kind::Block { node.pays_stranger } else { lacks_own_block(more, node, slot) }
     };
@@ -126,48 +179,90 @@ fn outside_rewards(
     } else if !all().any(|node| is_current(node, slot) && !is_unfit(node)) {
         Some(Outside::NoCurrentNode)
     } else {
-        (kind == Kind::Block && is_only_delayed && is_slower()).then_some(Outside::BestBlockAwaited)
+        (kind == Kind::Block && is_only_delayed(results, BEST_BLOCK_WAIT_MS) && is_slower())
+            .then_some(Outside::BestBlockAwaited)
     }
 }
 
 /// Compares the duties of a day with those of the same day with `more`. `added` is the place of the added beacon node, if that is what it has.
-fn judge_pair(day: &Scenario, more: &Scenario, added: Option<usize>, injection: Injection) -> Judgement {
+fn judge_addition(day: &Scenario, more: &Scenario, added: Option<usize>, injection: Injection) -> Judgement {
     let mut judgement = Judgement::default();
     let [before, after] = [day, more].map(|it| judgement.run(it, injection).results);
-    let duties = BTreeSet::from_iter(before.keys().chain(after.keys()));
-    for duty @ &(kind, validator, slot) in
-        duties.into_iter().filter(|(_, validator, _)| *validator < VALIDATORS)
-    {
-        let [before, after] = [&before, &after].map(|results| results.get(duty));
-        let verdict = if is_worse(before, after) {
-            let outside = added.and_then(|place| outside_rewards(more, place, kind, slot, before.zip(after)));
-            outside.map_or(Verdict::Violated, Verdict::Outside)
-        } else if is_worse(after, before) {
-            Verdict::Better
-        } else {
-            Verdict::Held
-        };
-        judgement.add(verdict, || {
-            format!("{kind:?} of validator {validator} in slot {slot}: {before:?}, then {after:?}")
-        });
-    }
     judgement
+        .compare(&before, &after, |kind, slot, results| outside_rewards(more, added?, kind, slot, results));
+    judgement
+}
+
+/// The results of every kind of duty. A block without its payload is worth nothing. Aggregates, contributions and payload attestations
+/// are due by the end of their slot, and the rest at any time.
+fn all_results(day: &Scenario, history: &History) -> Results {
+    let mut results = history.results.clone();
+    let is_bare = |slot: i64| history.lost_payloads.contains(&slot.cast_unsigned());
+    results.retain(|(kind, _, slot), _| *kind != Kind::Block || !is_bare(*slot));
+    for (&(kind, validator, slot), ms) in &history.on_chain {
+        let place = if slot == NO_SLOT { 0 } else { slot.0.cast_signed() - day.slot(0).0.cast_signed() };
+        let margin_ms = match kind {
+            Kind::Attestation | Kind::SyncMessage | Kind::Block => continue,
+            Kind::Aggregate | Kind::Contribution | Kind::PayloadVote => {
+                (place + 1) * SLOT_MS.cast_signed() - ms.cast_signed()
+            }
+            Kind::Exit | Kind::Registration | Kind::Preferences => JITTER_MS,
+        };
+        results.insert((kind, validator, place), Outcome { worth: 1, margin_ms });
+    }
+    results
+}
+
+/// `place` is that of the ill node. `results` are those with it down and with it ill, if the duty has both.
+fn outside_partial(
+    ill: &Scenario,
+    place: usize,
+    kind: Kind,
+    slot: i64,
+    results: Option<(&Outcome, &Outcome)>,
+) -> Option<Outside> {
+    let node = &ill.beacon_nodes[place];
+    let others = || ill.beacon_nodes_of(node.operators[0]).filter(|other| other.illness.is_none());
+    let delays = |symptom: Symptom| matches!(symptom, Symptom::Slow { .. } | Symptom::Hangs);
+    let builds_slowly = node.illness.symptom(Call::ProduceBlock).is_some_and(delays)
+        || others().any(|other| other.block_ms < node.block_ms);
+    let is_slow = node.illness.routes.iter().any(|(_, symptom)| delays(*symptom));
+    let is_fit = |other: &BeaconNode| kind == Kind::Block || !lacks_own_block(ill, other, slot);
+    if kind == Kind::Block && builds_slowly && is_only_delayed(results, BEST_BLOCK_WAIT_MS) {
+        Some(Outside::BestBlockAwaited)
+    } else if kind != Kind::Block && is_slow && is_only_delayed(results, HEDGE_MS) {
+        Some(Outside::Hedge)
+    } else {
+        (!others().any(|other| is_current(other, slot) && is_fit(other))).then_some(Outside::NoCurrentNode)
+    }
+}
+
+/// Compares a day on which the beacon node of a place is down with the same day on which it is ill.
+fn judge_illness(down: &Scenario, ill: &Scenario, place: usize, injection: Injection) -> Judgement {
+    let mut judgement = Judgement::default();
+    let before = all_results(down, &judgement.run(down, injection));
+    let history = judgement.run(ill, injection);
+    judgement.compare(&before, &all_results(ill, &history), |kind, slot, results| {
+        outside_partial(ill, place, kind, slot, results)
+    });
+    Judgement { ill_requests: history.ill_requests, ..judgement }
 }
 
 /// Whether the first node had shown a branch of its own when the source of an attestation in `slot` became the source. It takes two blocks,
 /// at a time when node and operators were up; or one that leaves out a block of the other branch, while the node stays up.
 fn has_own_branch(day: &Scenario, from: i64, slot: i64) -> bool {
     let first = &day.beacon_nodes[0];
+    let away_ms = if first.illness.is_none() { &first.down_ms } else { &first.illness.ms };
     let began = (0..=slot).find(|earlier| epoch_of(*earlier) == epoch_of(slot)).unwrap_or(slot);
     let own_before = |until: i64| Vec::from_iter((from..until).filter(|slot| day.chain.has_block(*slot)));
     // A node without events is read once a slot.
     let is_watched = |slot: i64| {
-        let outages = day.incidents.iter().map(|incident| &incident.ms).chain([&first.down_ms]);
+        let outages = day.incidents.iter().map(|incident| &incident.ms).chain([away_ms]);
         !outages.into_iter().any(|ms| touches(ms, slot..slot + 2))
     };
     let was_seen = (0..=(began - 2).max(0)).any(|slot| is_watched(slot) && own_before(slot).len() >= 2);
     let skips = own_before(began - 1).iter().any(|own| *own > from);
-    was_seen || (skips && !touches(&first.down_ms, began - 1..i64::from(u32::MAX)))
+    was_seen || (skips && !touches(away_ms, began - 1..i64::from(u32::MAX)))
 }
 
 fn judge_split(day: &Scenario, injection: Injection) -> Judgement {
@@ -192,56 +287,99 @@ fn judge_split(day: &Scenario, injection: Injection) -> Judgement {
 }
 
 fn check(law: Law, seed: u64, injection: Injection, findings: &Mutex<Findings>) {
-    let (judgement, scenario) = match law {
+    let (judgement, scenarios) = match law {
         Law::Rewards => {
             let (day, more, place) = Scenario::with_and_without_a_spare(seed);
-            (judge_pair(&day, &more, Some(place), injection), more)
+            (judge_addition(&day, &more, Some(place), injection), vec![day, more])
         }
         Law::Safety => {
             let day = Scenario::with_a_spare_on_another_branch(seed);
-            (judge_split(&day, injection), day)
+            (judge_split(&day, injection), vec![day])
         }
         Law::Neighbour => {
             let (day, more) = Scenario::with_and_without_a_neighbour(seed);
-            (judge_pair(&day, &more, None, injection), more)
+            (judge_addition(&day, &more, None, injection), vec![day, more])
+        }
+        Law::Partial => {
+            let (down, ill, place) = Scenario::with_a_node_down_and_ill(seed);
+            let judgement = judge_illness(&down, &ill, place, injection);
+            findings.lock().note_routes(&ill.beacon_nodes[place], &judgement);
+            (judgement, vec![down, ill])
         }
     };
     let mut findings = findings.lock();
     for verdict in judgement.verdicts {
         *findings.duties.entry((law, verdict)).or_default() += 1;
     }
-    findings.violations.extend(judgement.violation.map(|violation| ((seed, law), (violation, scenario))));
+    findings.violations.extend(judgement.violation.map(|violation| ((seed, law), (violation, scenarios))));
 }
 
-fn search(search: Search, seeds: Range<u64>) -> Findings {
+impl Findings {
+    fn note_routes(&mut self, node: &BeaconNode, judgement: &Judgement) {
+        let routes = &node.illness.routes;
+        for (Route(call), _) in routes {
+            let coverage = self.routes.entry(call.name()).or_default();
+            coverage.alone += u64::from(routes.len() == 1);
+            coverage.with_others += u64::from(routes.len() > 1);
+            coverage.requests += judgement.ill_requests.get(call.name()).unwrap_or(&0);
+        }
+    }
+
+    /// Prints how each route was tried, and returns those on which no request met an illness.
+    fn print_routes(&self) -> Vec<&'static str> {
+        println!(
+            "\n| Ill route | Pairs, alone | With other routes | Requests that met it |\n|---|---|---|---|"
+        );
+        let mut untried = Vec::new();
+        for name in Route::all().into_iter().map(|route| route.0.name()) {
+            let Coverage { alone, with_others, requests } =
+                self.routes.get(name).copied().unwrap_or_default();
+            println!("| `{name}` | {alone} | {with_others} | {requests} |");
+            untried.extend((requests == 0).then_some(name));
+        }
+        println!();
+        untried
+    }
+}
+
+fn search(search: Search, seeds: Range<u64>, laws: &[Law]) -> Findings {
     let (seeds, findings) = (Mutex::new(seeds), Mutex::<Findings>::default());
     let goes_on = || search.keep_going || findings.lock().violations.is_empty();
     let next = || seeds.lock().next().filter(|_| goes_on());
     let work = || {
         while let Some(seed) = next() {
-            [Law::Rewards, Law::Safety, Law::Neighbour]
-                .into_iter()
-                .for_each(|law| check(law, seed, search.injection, &findings));
+            laws.iter().for_each(|law| check(*law, seed, search.injection, &findings));
         }
     };
     std::thread::scope(|scope| (0..search.threads).for_each(|_| drop(scope.spawn(work))));
     findings.into_inner()
 }
 
-/// Checks all laws on these seeds, and prints what became of the duties.
-pub fn run(how: Search, seeds: Range<u64>) -> Result<()> {
-    let Findings { duties, violations } = search(Search { keep_going: true, ..how }, seeds.clone());
-    println!("{} seeds for each law\n| Law | Result | Duties |\n|---|---|---|", seeds.end - seeds.start);
-    duties.iter().for_each(|((law, verdict), count)| println!("| {law:?} | {verdict:?} | {count} |"));
+/// Checks the laws that have the text `only` in their name on these seeds, and prints what became of the duties.
+pub fn run(how: Search, seeds: Range<u64>, only: &str) -> Result<()> {
+    let is_meant = |law: &Law| format!("{law:?}").to_lowercase().contains(&only.to_lowercase());
+    let laws = Vec::from_iter(Law::ALL.into_iter().filter(is_meant));
+    ensure!(!laws.is_empty(), "no law has the text of --only in its name: {:?}", Law::ALL);
+    let count = seeds.end - seeds.start;
+    let findings = search(Search { keep_going: true, ..how }, seeds, &laws);
+    println!("{count} seeds for each law\n| Law | Result | Duties |\n|---|---|---|");
+    findings
+        .duties
+        .iter()
+        .for_each(|((law, verdict), count)| println!("| {law:?} | {verdict:?} | {count} |"));
+    let untried = if laws.contains(&Law::Partial) { findings.print_routes() } else { Vec::new() };
+    let violations = findings.violations;
     violations.iter().for_each(|((seed, law), (what, _))| println!("seed {seed}, {law:?}: {what}"));
     println!("{} violations", violations.len());
-    if let Some(((seed, _), (_, scenario))) = violations.first_key_value() {
-        let path = fixture::write(&std::env::temp_dir(), &format!("law-{seed}"), scenario)?;
-        anyhow::bail!(
-            "a law is violated; to see the first history run: scripts/simulate --replay {}",
-            path.display()
-        );
+    if let Some(((seed, _), (_, scenarios))) = violations.first_key_value() {
+        let mut commands = String::new();
+        for (number, scenario) in (1..).zip(scenarios) {
+            let path = fixture::write(&std::env::temp_dir(), &format!("law-{seed}-{number}"), scenario)?;
+            commands += &format!("\n  scripts/simulate --replay {}", path.display());
+        }
+        anyhow::bail!("a law is violated; to see the histories of the first seed run:{commands}");
     }
+    ensure!(untried.is_empty() || count < SEEDS_FOR_ALL_ROUTES, "no request met an illness on {untried:?}");
     Ok(())
 }
 
@@ -249,11 +387,12 @@ pub fn run(how: Search, seeds: Range<u64>) -> Result<()> {
 pub fn find_defects(how: Search, seeds: Range<u64>) -> Result<()> {
     for name in injection::defects().filter(|defect| defect.rule == RULE).map(|defect| defect.name) {
         let injection = Injection::of(&[name]);
-        let found = search(Search { injection, keep_going: false, ..how }, seeds.clone()).violations;
+        let found =
+            search(Search { injection, keep_going: false, ..how }, seeds.clone(), &Law::ALL).violations;
         ensure!(!found.is_empty(), "{name} is not found");
         for ((seed, law), (what, _)) in found.iter().take(1) {
             ensure!(
-                search(how, *seed..seed + 1).violations.is_empty(),
+                search(how, *seed..seed + 1, &[*law]).violations.is_empty(),
                 "seed {seed} fails without {name} too"
             );
             println!("{name}: seed {seed}, {law:?}: {what}");

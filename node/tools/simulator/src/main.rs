@@ -60,13 +60,13 @@ struct Arguments {
     /// Inject each defect in turn, and print the first seed that finds it; fails if one is not found
     #[arg(long, group = "mode")]
     defects: bool,
-    /// Check the three laws on the histories of these seeds
+    /// Check the four laws on the histories of these seeds
     #[arg(long, group = "mode", value_name = "A..B", value_parser = seeds)]
     laws: Option<Range<u64>>,
     /// Run the bounded set of CI
     #[arg(long, group = "mode")]
     check: bool,
-    /// Run only those of its tests that have this text in their name
+    /// Run only those of its tests, or those laws, that have this text in their name
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["seeds", "replay", "scenario", "defects"])]
     only: Option<String>,
     /// Run the seeds or the file with this defect; may be repeated
@@ -120,7 +120,7 @@ fn run(arguments: Arguments) -> Result<()> {
         keep_going: arguments.keep_going,
     };
     if let Some(seeds) = arguments.laws {
-        return laws::run(search, seeds);
+        return laws::run(search, seeds, arguments.only.as_deref().unwrap_or_default());
     }
     match (arguments.seeds, arguments.replay) {
         (Some(seeds), _) => {

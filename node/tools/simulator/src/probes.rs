@@ -6,7 +6,7 @@ use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::preset::ByPreset::Minimal;
 use types::rules::RoundEnd;
 use types::{
-    BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, Slot,
+    BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, Signable, SignedSsvMessage, Slot,
     SsvMessage, TreeHash, ValidatorIndex,
 };
 use validation::{Candidate, Inbound, Refusal};
@@ -17,7 +17,7 @@ use crate::invariants::possible::OLD_GO_MARGIN_MS;
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::vault::{Message, NonSlashable};
+use crate::product::vault::Request;
 use crate::scenario::Client;
 use crate::world::gossip::consensus_step;
 use crate::world::{self, World};
@@ -101,42 +101,31 @@ pub fn block_requested(header: &BeaconBlockHeader) {
     });
 }
 
-/// The signing root of a sync committee message for this head.
-pub fn sync_requested(root: Root, head: Root) {
-    if_honest(|world| {
-        world.signatures.harmless.insert(root);
-        world.note_head(root, head);
-    });
-}
-
-/// The signing root of anything else that nobody can be slashed for.
-pub fn object_requested(root: Root, object: &NonSlashable) {
-    let head = if let NonSlashable::PayloadAttestation(data) = object {
+/// The signing root of anything that nobody can be slashed for. Its head is found apart from the product's guard.
+pub fn object_requested(root: Root, object: &Signable) {
+    let head = if let Signable::SyncMessage(head) = object {
+        *head
+    } else if let Signable::PayloadAttestation(data) = object {
         data.beacon_block_root
-    } else if let NonSlashable::AggregateElectra(any) = object
-        && let Minimal(one) = &**any
-    {
-        one.aggregate.data.beacon_block_root
-    } else if let NonSlashable::AggregateGloas(any) = object
-        && let Minimal(one) = &**any
-    {
-        one.aggregate.data.beacon_block_root
-    } else if let NonSlashable::Contribution(any) = object
+    } else if let Signable::Aggregate(aggregate) = object {
+        aggregate.data().beacon_block_root
+    } else if let Signable::Contribution(any) = object
         && let Minimal(one) = &**any
     {
         one.contribution.beacon_block_root
     } else {
         Root::ZERO
     };
-    sync_requested(root, head);
+    if_honest(|world| {
+        world.signatures.harmless.insert(root);
+        world.note_head(root, head);
+    });
 }
 
 /// A remote signer is asked. Its votes and blocks pass the probes of the vault.
-pub fn signer_asked(message: &Message, chain: &ChainRules) {
-    match message {
-        Message::Sync(_, head) => sync_requested(message.signing_root(chain), *head),
-        Message::Object(_, object) => object_requested(message.signing_root(chain), object),
-        Message::Attestation(_) | Message::Block(_) => {}
+pub fn signer_asked(request: &Request, chain: &ChainRules) {
+    if !request.object.is_slashable() {
+        object_requested(request.signing_root(chain), &request.object);
     }
 }
 

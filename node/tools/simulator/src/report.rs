@@ -261,7 +261,7 @@ impl Totals {
             return;
         }
         println!("\n| Occasion | With a second signer | Without |\n|---|---|---|");
-        for occasion in [Occasion::Registration, Occasion::Reactivation, Occasion::Slashing] {
+        for occasion in Occasion::ALL {
             let [with, without] =
                 [true, false].map(|runs| *self.watches.get(&(occasion, runs)).unwrap_or(&0));
             println!("| `{occasion:?}` | {with} | {without} |");

@@ -50,7 +50,7 @@ fn state_in(duty: Duty, round: usize) -> qbft::State {
 fn instance(own: usize, state: qbft::State) -> Instance {
     let config = Config {
         committee: Committee::new(OPERATORS[own], OPERATORS.to_vec(), Thresholds::of_size(OPERATORS.len())),
-        leader: Arc::new(LiarLeads),
+        leader_selector: Arc::new(LiarLeads),
         verifier: Arc::new(Tag),
         cut_off: CUT_OFF_ROUND,
         capacity: INSTANCE_CAPACITY,

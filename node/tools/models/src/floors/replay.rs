@@ -182,8 +182,10 @@ impl Group {
                 let _ = vault.load_shares(vec![share()], floor, arming);
             }
             Step::Settle(_, knows, _) => {
-                let _ =
-                    vault.finalize_watermark_floors(Some((epoch(old.epoch), Slot(0))), old.justified(knows));
+                let _ = vault.finalize_watermark_floors(
+                    Some(vault::WatermarkFloor::at_current_slot(epoch(old.epoch), Slot(0), None)),
+                    old.justified(knows),
+                );
             }
             Step::Raise(_, knows, _) | Step::Prepare { before: Before::Raises(knows), .. } => {
                 let _ = vault.raise_all_watermarks(old.present(knows));
@@ -300,7 +302,7 @@ impl Group {
             let open = [FloorStatus::OpenTime, FloorStatus::OpenSource]
                 .into_iter()
                 .find(|kind| vault.count_temporary_floors(*kind) > 0);
-            same("the open floor", &open, &share.open.map(Open::certainty))?;
+            same("the open floor", &open, &share.open.map(Open::status))?;
             // Only a recovery or a restart shows whether a failed commit has landed.
             if share.has_failed {
                 continue;

@@ -55,11 +55,11 @@ pub struct Open {
 
 impl Open {
     fn of(floor: WatermarkFloor) -> Self {
-        let is_waiting = floor.certainty == FloorStatus::OpenTime;
+        let is_waiting = floor.status == FloorStatus::OpenTime;
         Self { is_waiting, source: number(floor.source), target: number(floor.target) }
     }
 
-    pub const fn certainty(self) -> FloorStatus {
+    pub const fn status(self) -> FloorStatus {
         if self.is_waiting { FloorStatus::OpenTime } else { FloorStatus::OpenSource }
     }
 }
@@ -88,7 +88,7 @@ fn raised(model: &Floors, old: Option<Row>, floor: WatermarkFloor, is_closed: bo
     let floor = if model.has(Rule::OpenIsNotStored) {
         floor
     } else {
-        WatermarkFloor { certainty: FloorStatus::Known, ..floor }
+        WatermarkFloor { status: FloorStatus::Known, ..floor }
     };
     let watermarks = floor.raise_watermarks(old.map(Row::watermarks));
     let armed = is_closed || !model.has(Rule::OpenIsDisarmed);
@@ -130,7 +130,7 @@ impl Share {
         (!self.has_failed && (row != self.disk || commit == Commit::Done)).then(|| self.commit(row, commit))
     }
 
-    /// `TemporaryMinWatermarks::insert_or_raise`.
+    /// `OpenFloors::insert_or_raise`.
     fn open(&mut self, floor: WatermarkFloor) {
         let new = Open::of(floor);
         let old = self.open.unwrap_or(new);
@@ -147,7 +147,7 @@ impl Share {
         commit: Commit,
     ) -> Option<()> {
         let kept = self.disk.filter(|row| row.armed && arming == LoadReason::Resume);
-        let is_closed = kept.is_some() || floor.certainty == FloorStatus::Known;
+        let is_closed = kept.is_some() || floor.status == FloorStatus::Known;
         let row = kept.unwrap_or_else(|| raised(model, self.disk, floor, is_closed));
         if !is_closed {
             self.open(floor.with_min_target(epoch(row.target)));
@@ -171,9 +171,9 @@ impl Share {
         let target = if open.is_waiting { open.target.max(now) } else { open.target };
         let mut floor = WatermarkFloor::at_current_slot(epoch(target), Slot(0), justified);
         if epoch(row.source) >= floor.source {
-            floor.certainty = FloorStatus::Known;
+            floor.status = FloorStatus::Known;
         }
-        let is_closed = floor.certainty == FloorStatus::Known;
+        let is_closed = floor.status == FloorStatus::Known;
         if self.commit_change(Some(raised(model, self.disk, floor, is_closed)), commit)? {
             self.open = (!is_closed).then(|| Open::of(floor));
         }
@@ -184,11 +184,11 @@ impl Share {
     pub fn raise_all(&mut self, model: &Floors, floor: WatermarkFloor, commit: Commit) -> Option<()> {
         let mut row = self.disk;
         if self.in_use().is_some() {
-            let certainty = self.open.map_or(floor.certainty, Open::certainty);
-            if certainty != FloorStatus::Known {
-                self.open(WatermarkFloor { certainty, ..floor });
+            let status = self.open.map_or(floor.status, Open::status);
+            if status != FloorStatus::Known {
+                self.open(WatermarkFloor { status, ..floor });
             }
-            row = Some(raised(model, row, floor, certainty == FloorStatus::Known));
+            row = Some(raised(model, row, floor, status == FloorStatus::Known));
         }
         self.commit_change(row, commit).map(drop)
     }
@@ -209,10 +209,7 @@ impl Share {
         match below.filter(|(floor, own)| epoch(own.source) < floor.source) {
             Some(_) if self.has_failed => None,
             Some((floor, own)) => {
-                self.open(WatermarkFloor {
-                    certainty: self.open.map_or(floor.certainty, Open::certainty),
-                    ..floor
-                });
+                self.open(WatermarkFloor { status: self.open.map_or(floor.status, Open::status), ..floor });
                 self.commit(Some(Row { armed: false, ..own }), commit);
                 Some(())
             }
@@ -263,7 +260,7 @@ impl fmt::Display for Share {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "disk {}", self.disk.map_or_else(|| "empty".to_owned(), |row| row.to_string()))?;
         if let Some(open) = self.open {
-            write!(out, ", {:?} ({}, {})", open.certainty(), open.source, open.target)?;
+            write!(out, ", {:?} ({}, {})", open.status(), open.source, open.target)?;
         }
         if self.key == Key::Stopped { write!(out, ", stopped") } else { Ok(()) }
     }

@@ -46,7 +46,7 @@ pub struct Share {
 impl Share {
     fn under(floor: WatermarkFloor, before: Option<Vote>) -> Self {
         let watermarks = floor.raise_watermarks(before.map(watermarks));
-        let open = (floor.certainty != FloorStatus::Known).then_some(floor.source);
+        let open = (floor.status != FloorStatus::Known).then_some(floor.source);
         Self { watermarks: (watermarks.source, watermarks.target), open, handover: None }
     }
 }
@@ -125,7 +125,7 @@ impl World {
                 knows_justified.then(|| self.new_source()),
             ),
             Client::Other => WatermarkFloor {
-                certainty: FloorStatus::Known,
+                status: FloorStatus::Known,
                 ..WatermarkFloor::at_current_slot(Epoch(epoch(self.slot)), now, None)
             },
         };

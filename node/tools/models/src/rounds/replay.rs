@@ -11,8 +11,8 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    AggregatorCandidate, AggregatorSelector, Domains, DutySpec, FetchedData, PreviousDuty, ProposalForm,
-    RunnerSetup, Submission, ValueCheckContext,
+    AggregatorCandidate, AggregatorSelector, DutySpec, FetchedData, PreviousDuty, ProposalForm, RunnerSetup,
+    Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, CommonSetup, Effect, Runner, recombine};
 use operator::block_rounds::cutoff_round;
@@ -21,8 +21,8 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use types::beacon::AnyProposedBlock;
 use types::{
-    BeaconFork, BeaconRole, CommitteeId, DataVersion, DomainType, Epoch, MsgType, OperatorId, PresetName,
-    QbftMessageType, Round, RunnerRole, SignedSsvMessage, Slot, SsvFork, Thresholds,
+    BeaconFork, BeaconRole, CommitteeId, DataVersion, DomainType, Domains, Epoch, MsgType, OperatorId,
+    PresetName, QbftMessageType, Round, RunnerRole, SignedSsvMessage, Slot, SsvFork, Thresholds,
 };
 
 use self::deal::{Dealt, deal};

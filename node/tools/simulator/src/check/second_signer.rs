@@ -18,7 +18,7 @@ pub fn holds_and_is_needed(search: Search) -> Result<()> {
         bail!("{violation}; shrink it with: scripts/simulate --seeds {seed}");
     }
     let injection = Injection::of(&["second-signer-ignored"]).checking_only(Invariant::NoSlashing);
-    for occasion in ["Registration", "Reactivation", "Slashing"] {
+    for occasion in ["Registration", "Reactivation", "Slashing", "FirstStart"] {
         let found =
             Search { injection, keep_going: false, ..search }.run(seeds_with(seeds.clone(), &[occasion]));
         ensure!(!found.violations.is_empty(), "without the rule, no {occasion} has a slashable pair");

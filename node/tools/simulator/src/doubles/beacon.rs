@@ -26,7 +26,7 @@ use crate::world::{self, World, blocks};
 
 pub(super) type Answer<T> = Result<T, BeaconError>;
 
-/// The private names that [`crate::product::sightings`], [`crate::product::belief`] and [`crate::product::publication`] take from their crate.
+/// The private names that [`crate::product::sightings`], [`crate::product::belief`], [`crate::product::routes`] and [`crate::product::publication`] take from their crate.
 pub mod inside {
     pub(crate) use crate::product::belief;
 
@@ -109,24 +109,27 @@ pub(super) async fn travel() {
     sleep_until(now() + 1 + draw(longest)).await;
 }
 
-async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+async fn ask<T>(call: Call, question: impl FnOnce(&mut World) -> T) -> Answer<T> {
     travel().await;
+    if several::are_listed() {
+        Box::pin(several::exchange(call)).await?;
+    }
     world::with(|world| if world.is_beacon_down() { unavailable() } else { Ok(question(world)) })
 }
 
 /// As [`ask`], for a question that the node refuses while it has one of these faults.
-async fn ask_unless<T>(refusals: &[Fault], question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+async fn ask_unless<T>(call: Call, refusals: &[Fault], question: impl FnOnce(&mut World) -> T) -> Answer<T> {
     let is_refused = |world: &World| refusals.iter().any(|fault| world.suffers(*fault));
-    ask(|world| if is_refused(world) { unavailable() } else { Ok(question(world)) }).await?
+    ask(call, |world| if is_refused(world) { unavailable() } else { Ok(question(world)) }).await?
 }
 
 /// For what names a head. The client of beacon nodes takes none of that from an optimistic node.
-async fn ask_verified<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
-    ask_unless(&[Fault::BeaconOptimistic], question).await
+async fn ask_verified<T>(call: Call, question: impl FnOnce(&mut World) -> T) -> Answer<T> {
+    ask_unless(call, &[Fault::BeaconOptimistic], question).await
 }
 
-async fn submit(objects: &[impl Submitted]) -> Answer<Submission> {
-    ask(|world| objects.iter().for_each(|object| world.submit(object))).await?;
+async fn submit(call: Call, objects: &[impl Submitted]) -> Answer<Submission> {
+    ask(call, |world| objects.iter().for_each(|object| world.submit(object))).await?;
     Ok(Submission { refused: Vec::new() })
 }
 
@@ -139,7 +142,9 @@ async fn own_block(slot: u64) {
 
 async fn build(request: &BlockRequest) -> Answer<(AnyProposedBlock, Option<OwnPayload>)> {
     // What the node learns while it builds is too late for this block.
-    let Some(built) = ask_verified(|world| world.build(request.slot, request.randao, None)).await? else {
+    let Some(built) =
+        ask_verified(Call::ProduceBlock, |world| world.build(request.slot, request.randao, None)).await?
+    else {
         return unavailable();
     };
     sleep_until(now() + world::with(|world| world.scenario.setup(world.operator()).building_ms) * 1_000)
@@ -148,8 +153,8 @@ async fn build(request: &BlockRequest) -> Answer<(AnyProposedBlock, Option<OwnPa
 }
 
 /// For fee recipients and preferences.
-async fn tell(news: impl FnOnce(&mut World)) -> Answer<()> {
-    ask(|world| {
+async fn tell(call: Call, news: impl FnOnce(&mut World)) -> Answer<()> {
+    ask(call, |world| {
         if world.refuses_recipients() {
             return unavailable();
         }
@@ -157,6 +162,11 @@ async fn tell(news: impl FnOnce(&mut World)) -> Answer<()> {
         Ok(())
     })
     .await?
+}
+
+/// The simulated network has no subnets, so a subscription only takes its time, and only among several nodes.
+async fn subscribe(call: Call) -> Answer<()> {
+    if several::are_listed() { several::exchange(call).await } else { Ok(()) }
 }
 
 fn hear_gas_limit(object: &impl Submitted, gas_limit: u64) {
@@ -205,7 +215,7 @@ impl BeaconNodes {
                     world.report_sync();
                     head
                 };
-                if let Ok(Some(head)) = ask(news).await {
+                if let Ok(Some(head)) = ask(Call::Events, news).await {
                     let kind = EventKind::Head(head);
                     let _ = events.try_send(BeaconEvent {
                         node: NodeId(0),
@@ -219,7 +229,7 @@ impl BeaconNodes {
     }
 
     pub async fn validators(&self, keys: &[PublicKeyBytes]) -> Answer<Vec<Validator>> {
-        ask_unless(&[Fault::ValidatorsRefused], |world| {
+        ask_unless(Call::Validators, &[Fault::ValidatorsRefused], |world| {
             world.here().readiness.knows_validators = true;
             world.validators(keys)
         })
@@ -230,7 +240,7 @@ impl BeaconNodes {
     pub async fn justified(&self) -> Answer<Epoch> {
         const REFUSALS: [Fault; 2] = [Fault::JustifiedRefused, Fault::BeaconOptimistic];
         if world::with(|world| world.here().process.is_some()) {
-            return ask_unless(&REFUSALS, |world| world.justified()).await;
+            return ask_unless(Call::Finality, &REFUSALS, |world| world.justified()).await;
         }
         world::with(|world| {
             if world.is_beacon_down() || REFUSALS.iter().any(|fault| world.suffers(*fault)) {
@@ -245,11 +255,11 @@ impl BeaconNodes {
         if of.is_empty() {
             return Ok(Vec::new());
         }
-        ask(|world| world.liveness(epoch, of)).await?.map_or_else(unavailable, Ok)
+        ask(Call::Liveness, |world| world.liveness(epoch, of)).await?.map_or_else(unavailable, Ok)
     }
 
     pub async fn attested(&self, epoch: Epoch, of: &[ValidatorIndex]) -> Answer<Vec<(ValidatorIndex, bool)>> {
-        ask(|world| world.attested(epoch, of)).await?.map_or_else(unavailable, Ok)
+        ask(Call::Rewards, |world| world.attested(epoch, of)).await?.map_or_else(unavailable, Ok)
     }
 
     pub fn is_unverified(&self, block: Root) -> bool {
@@ -264,14 +274,14 @@ impl BeaconNodes {
         if several::are_listed() {
             return several::attester_duties(epoch, of).await;
         }
-        ask(|world| world.attester_duties(epoch, of)).await
+        ask(Call::AttesterDuties, |world| world.attester_duties(epoch, of)).await
     }
 
     pub async fn proposer_duties(&self, epoch: Epoch) -> Answer<ProposerDuties> {
         if several::are_listed() {
             return several::proposer_duties(epoch).await;
         }
-        ask(|world| world.proposer_duties(epoch)).await
+        ask(Call::ProposerDuties, |world| world.proposer_duties(epoch)).await
     }
 
     pub async fn proposers_to_prefer(&self, epoch: Epoch) -> Answer<ProposerDuties> {
@@ -279,11 +289,14 @@ impl BeaconNodes {
     }
 
     pub async fn ptc_duties(&self, epoch: Epoch, _: &[ValidatorIndex]) -> Answer<PtcDuties> {
-        ask(|world| world.payload_duties(epoch)).await
+        if several::are_listed() {
+            return several::ptc_duties(epoch).await;
+        }
+        ask(Call::PtcDuties, |world| world.payload_duties(epoch)).await
     }
 
     pub async fn sync_duties(&self, _: Epoch, _: &[ValidatorIndex]) -> Answer<SyncDuties> {
-        ask(|world| world.sync_duties()).await
+        ask(Call::SyncDuties, |world| world.sync_duties()).await
     }
 
     pub async fn attestation_data(
@@ -296,11 +309,14 @@ impl BeaconNodes {
             return Ok(DataAnswer { data: several::attestation_data(slot).await? });
         }
         let refusals = [Fault::BeaconOptimistic, Fault::DataRefused];
-        ask_unless(&refusals, |world| DataAnswer { data: world.attestation_data(slot) }).await
+        ask_unless(Call::AttestationData, &refusals, |world| DataAnswer {
+            data: world.attestation_data(slot),
+        })
+        .await
     }
 
     pub async fn payload_attestation_data(&self, slot: Slot) -> Answer<Option<PayloadAttestationData>> {
-        ask_verified(|world| Some(world.payload_data(slot))).await
+        ask_verified(Call::PayloadAttestationData, |world| Some(world.payload_data(slot))).await
     }
 
     pub async fn aggregate(
@@ -310,11 +326,11 @@ impl BeaconNodes {
         _: Root,
         _: CommitteeIndex,
     ) -> Answer<Aggregate> {
-        ask_verified(|world| blocks::aggregate(world.attestation_data(slot))).await
+        ask_verified(Call::Aggregate, |world| blocks::aggregate(world.attestation_data(slot))).await
     }
 
     pub async fn contribution(&self, slot: Slot, subcommittee: u64, head: Root) -> Answer<AnyContribution> {
-        ask_verified(|_| blocks::contribution(slot, subcommittee, head)).await
+        ask_verified(Call::Contribution, |_| blocks::contribution(slot, subcommittee, head)).await
     }
 
     pub async fn produce_block(&self, request: &BlockRequest) -> Answer<ProducedBlock> {
@@ -330,7 +346,7 @@ impl BeaconNodes {
     pub async fn submit_attestations(&self, _: BeaconFork, votes: Attestations<'_>) -> Answer<Submission> {
         match votes {
             Attestations::Single(votes) => {
-                let done = submit(votes).await?;
+                let done = submit(Call::SubmitAttestations, votes).await?;
                 world::with(|world| votes.iter().for_each(|vote| world.judge_attestation(vote)));
                 Ok(done)
             }
@@ -339,25 +355,25 @@ impl BeaconNodes {
     }
 
     pub async fn submit_sync_messages(&self, all: &[SyncCommitteeMessage]) -> Answer<Submission> {
-        let done = submit(all).await?;
+        let done = submit(Call::SubmitSyncMessages, all).await?;
         world::with(|world| all.iter().for_each(|message| world.judge_sync_message(message)));
         Ok(done)
     }
 
     pub async fn submit_aggregates(&self, _: BeaconFork, all: &[SignedAggregate]) -> Answer<Submission> {
-        submit(all).await
+        submit(Call::SubmitAggregates, all).await
     }
 
     pub async fn submit_contributions(&self, all: &[SignedContribution]) -> Answer<Submission> {
-        submit(all).await
+        submit(Call::SubmitContributions, all).await
     }
 
     pub async fn submit_payload_attestations(&self, all: &[PayloadAttestationMessage]) -> Answer<Submission> {
-        submit(all).await
+        submit(Call::SubmitPayloadAttestations, all).await
     }
 
     pub async fn submit_proposer_preferences(&self, all: &[SignedProposerPreferences]) -> Answer<Submission> {
-        tell(|world| {
+        tell(Call::SubmitPreferences, |world| {
             for one in all {
                 world.submit(one);
                 world.here().memory.prefer(&one.message);
@@ -369,7 +385,7 @@ impl BeaconNodes {
     }
 
     pub async fn prepare_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Answer<()> {
-        tell(|world| world.here().memory.prepare(recipients)).await
+        tell(Call::PrepareProposers, |world| world.here().memory.prepare(recipients)).await
     }
 
     pub async fn remind_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Answer<()> {
@@ -389,12 +405,13 @@ impl BeaconNodes {
     }
 
     pub async fn submit_builder_preferences(&self, all: &[BuilderPreferences]) -> Answer<Submission> {
-        ask(|world| all.iter().for_each(|told| world.tell_builder(told))).await?;
+        ask(Call::SubmitBuilderPreferences, |world| all.iter().for_each(|told| world.tell_builder(told)))
+            .await?;
         Ok(Submission { refused: Vec::new() })
     }
 
     pub async fn register_validators(&self, all: &[SignedValidatorRegistration]) -> Answer<Vec<ItemFailure>> {
-        let done = submit(all).await?;
+        let done = submit(Call::RegisterValidators, all).await?;
         all.iter().for_each(|one| hear_gas_limit(one, one.message.gas_limit));
         Ok(done.refused)
     }
@@ -410,7 +427,7 @@ impl BeaconNodes {
     /// Only of the committee's own blocks: inclusion is not tracked here.
     pub async fn block_votes(&self, root: Root) -> Answer<BlockVotes> {
         let Some((slot, proposer)) = world::with(|world| world.published(root)) else { return unavailable() };
-        ask_unless(&[Fault::BeaconStalled], |world| BlockVotes {
+        ask_unless(Call::BlockVotes, &[Fault::BeaconStalled], |world| BlockVotes {
             root,
             slot,
             fork: world.rules.forks_at(slot).beacon,
@@ -429,7 +446,15 @@ impl BeaconNodes {
         if world::with(|world| world.suffers(Fault::ExitsRefused)) {
             return unavailable();
         }
-        ask(|world| world.submit(exit)).await
+        ask(Call::SubmitExit, |world| world.submit(exit)).await
+    }
+
+    pub async fn subscribe_committees(&self, _: &[CommitteeSubscription]) -> Answer<()> {
+        subscribe(Call::CommitteeSubscriptions).await
+    }
+
+    pub async fn subscribe_sync_committees(&self, _: &[SyncSubscription]) -> Answer<()> {
+        subscribe(Call::SyncSubscriptions).await
     }
 }
 
@@ -437,14 +462,6 @@ impl BeaconNodes {
 impl BeaconNodes {
     pub const fn fork_notices(&self) -> Vec<ForkNotice> {
         Vec::new()
-    }
-
-    pub async fn subscribe_committees(&self, _: &[CommitteeSubscription]) -> Answer<()> {
-        Ok(())
-    }
-
-    pub async fn subscribe_sync_committees(&self, _: &[SyncSubscription]) -> Answer<()> {
-        Ok(())
     }
 
     pub async fn payout(&self, _: Root, _: Slot, _: &[Address]) -> Answer<Payout> {

@@ -10,6 +10,7 @@ pub mod network;
 mod publishers;
 pub mod rand;
 pub mod registry;
+mod requests;
 pub mod std;
 pub mod store;
 pub mod tokio;

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use beacon::{CallError, NodeName};
+use beacon::{Call, CallError, NodeId, NodeName};
 use types::Root;
 use types::beacon::AnySignedProposal;
 use types::beacon::gloas::proposal::SignedEnvelopeContents;
 
 use super::beacon::travel;
-use super::beacon_nodes::budgets;
-use super::tokio::time::timeout;
+use super::beacon_nodes::{self as several, budgets};
+use super::requests::send;
+use super::tokio::time::{Instant, timeout_at};
 use crate::executor::sleep_until;
 use crate::product::publication::{NotTaken, Publisher, Verdict};
 use crate::scenario::{Fault, OutageKind, SLOT_MS};
@@ -45,9 +46,17 @@ impl Connection {
     }
 
     /// One request, within the client's time. `handle` returns the node's answer, and the millisecond from which that is ready.
-    async fn request<T>(&self, handle: impl FnOnce(&mut World) -> (T, u64)) -> Result<T, CallError> {
+    async fn request<T>(
+        &self,
+        call: Call,
+        handle: impl FnOnce(&mut World) -> (T, u64),
+    ) -> Result<T, CallError> {
+        let deadline = Instant::now() + budgets().of(call).total;
         let exchange = async {
             travel().await;
+            if several::are_listed() {
+                send(NodeId(self.place), call, deadline).await?;
+            }
             self.reach().await?;
             let (answer, ready_ms) = world::with(handle);
             while let Some(ms) = world::with(|world| world.next_look(self.place, ready_ms)) {
@@ -56,12 +65,14 @@ impl Connection {
             }
             Ok(answer)
         };
-        timeout(budgets().submit.total, exchange).await.unwrap_or(Err(CallError::Timeout))
+        timeout_at(deadline, exchange).await.unwrap_or(Err(CallError::Timeout))
     }
 
     /// A stalled node has nothing of this slot.
-    async fn look_up(&self, has: impl FnOnce(&World) -> bool) -> Option<bool> {
-        self.request(|world| (has(world) && !world.suffers(Fault::BeaconStalled), 0)).await.ok()
+    async fn look_up(&self, call: Call, has: impl FnOnce(&World) -> bool) -> Option<bool> {
+        let answer =
+            self.request(call, |world| (has(world) && !world.suffers(Fault::BeaconStalled), 0)).await;
+        answer.map_or_else(|error| error.is_not_found().then_some(false), Some)
     }
 }
 
@@ -72,6 +83,7 @@ fn read(reply: Result<Reply, CallError>) -> Result<(), NotTaken> {
         Ok(Reply::Accepted) => (Verdict::PassedOn, 202),
         Ok(Reply::Refused) => (Verdict::Refused, 400),
         Ok(Reply::AlreadySeen) => (Verdict::Known, 400),
+        Err(error @ CallError::Status { .. }) => return Err(NotTaken { verdict: Verdict::Refused, error }),
         Err(error) => return Err(NotTaken { verdict: Verdict::Unanswered, error }),
     };
     let error = CallError::Status { status, message: format!("{verdict:?}"), failures: Vec::new() };
@@ -86,21 +98,21 @@ impl Publisher for Connection {
     }
 
     async fn send_block(&self) -> Result<(), NotTaken> {
-        read(self.request(|world| world.hand_block(self.place, &self.block)).await)
+        read(self.request(Call::PublishBlock, |world| world.hand_block(self.place, &self.block)).await)
     }
 
     async fn send_payload(&self, payload: &SignedEnvelopeContents) -> Result<(), NotTaken> {
         let envelope = &payload.signed_execution_payload_envelope;
-        read(self.request(|world| (world.hand_payload(self.place, envelope), 0)).await)
+        read(self.request(Call::PublishPayload, |world| (world.hand_payload(self.place, envelope), 0)).await)
     }
 
     async fn has_block(&self) -> Option<bool> {
-        self.look_up(|world| world.has_imported(self.place, self.root)).await
+        self.look_up(Call::Header, |world| world.has_imported(self.place, self.root)).await
     }
 
     async fn has_payload(&self) -> bool {
         let has_both =
             |world: &World| world.has_imported(self.place, self.root) && world.has_envelope(self.root);
-        self.look_up(has_both).await == Some(true)
+        self.look_up(Call::Payload, has_both).await == Some(true)
     }
 }

@@ -23,7 +23,6 @@ pub struct ShareToArm {
     pub place: SharePlace,
     pub secret: ShareKey,
     pub since: Option<u64>,
-    pub committee_begins: bool,
 }
 
 pub trait Armer {

@@ -23,7 +23,7 @@ const BEACON_RETRY_MS: u64 = 1_000;
 /// For disks, beacon nodes and clocks.
 const MARGIN_MS: u64 = 100;
 /// The quick rounds of a duty, and what follows them, end within so many slots.
-const DUTY_SLOTS: u64 = 3;
+pub const DUTY_SLOTS: u64 = 3;
 
 pub fn check(world: &World) {
     let scenario = &world.scenario;
@@ -105,7 +105,7 @@ fn is_unhurt(scenario: &Scenario, operator: u64, duty: &Duty) -> bool {
 }
 
 /// `is_healed`: the operators that are `reliable` have no fault from the duty's slot on.
-fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u64) -> bool) -> bool {
+pub fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u64) -> bool) -> bool {
     let scenario = &world.scenario;
     // A round needs a reliable leader and time for proposal, prepare and commit; later ones for the round change too.
     let succeeds = |round: u64, length_ms: u64, more_hops: u64| {

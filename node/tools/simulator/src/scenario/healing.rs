@@ -29,7 +29,10 @@ impl Fault {
 
     /// Shares may get a new floor after it.
     const fn arms(self) -> bool {
-        matches!(self, Self::Restore | Self::Rebuild | Self::Checkpoint { .. } | Self::LosingBranch)
+        matches!(
+            self,
+            Self::Restore | Self::Rebuild | Self::Reinstall | Self::Checkpoint { .. } | Self::LosingBranch
+        )
     }
 
     /// The beacon node answers nothing.

@@ -8,6 +8,8 @@ mod chain;
 mod checkpoints;
 mod generate;
 mod healing;
+mod illness;
+mod late_starts;
 mod pairs;
 mod premises;
 mod proposals;
@@ -26,6 +28,7 @@ use types::{Epoch, Slot};
 pub use self::chain::{Chain, Split};
 pub use self::checkpoints::{DISGUISED, Lie, MOVED, Proofs};
 pub use self::healing::TAKEOVER;
+pub use self::illness::{Illness, Route, Symptom};
 pub use self::pairs::{BeaconNode, NEIGHBOURS, Neighbour, epoch_of};
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
@@ -294,6 +297,8 @@ pub enum Fault {
     Restore,
     /// The node is killed, and started at the end with its signing history and an empty registry.
     Rebuild,
+    /// The node is killed, and started at the end with a new signing history and an empty registry. From millisecond 1 on, that is its first start.
+    Reinstall,
     /// The node is killed, and started a second later from a checkpoint, with a new signing history unless it was only away. The audit ends the
     /// incident. One that trusts signs with shares that rest on the checkpoint's word.
     Checkpoint {

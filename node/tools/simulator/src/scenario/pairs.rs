@@ -5,13 +5,13 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Activation, Chain, Choice, Committee, Conduct, Fault, Kind, Links, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH,
-    Scenario, Spread, Traitor, VALIDATORS,
+    Activation, Chain, Choice, Committee, Conduct, Fault, Illness, Kind, Links, NEXT_EPOCH, SLOT_MS,
+    SLOTS_PER_EPOCH, Scenario, Spread, Traitor, VALIDATORS,
 };
 use crate::dice::Dice;
 
 /// The slots of these histories: half an epoch, and two whole ones.
-const SLOTS: u64 = NEXT_EPOCH + 2 * SLOTS_PER_EPOCH;
+pub(super) const SLOTS: u64 = NEXT_EPOCH + 2 * SLOTS_PER_EPOCH;
 /// The neighbour's validators. They are more than the others, so that its committee is the largest.
 pub const NEIGHBOURS: Range<u64> = VALIDATORS..2 * VALIDATORS + 1;
 
@@ -39,6 +39,8 @@ pub struct BeaconNode {
     pub duties_ms: u64,
     /// It answers nothing meanwhile.
     pub down_ms: Range<u64>,
+    #[serde(skip_serializing_if = "Illness::is_none")]
+    pub illness: Illness,
 }
 
 /// Another owner, whose validators attest in every epoch if they can.
@@ -71,7 +73,7 @@ pub const fn epoch_of(slot: i64) -> i64 {
 }
 
 impl BeaconNode {
-    fn draw(dice: &mut Dice, operators: Vec<u64>, is_current: bool) -> Self {
+    pub(super) fn draw(dice: &mut Dice, operators: Vec<u64>, is_current: bool) -> Self {
         let mut slowly = |slow: &[u64]| if dice.one_in(2) { dice.pick(slow) } else { 20 };
         let (data_ms, block_ms) = (slowly(&[300, 700, 1_400]), slowly(&[600, 1_400, 2_300]));
         let mut node =
@@ -91,6 +93,11 @@ impl BeaconNode {
         node
     }
 
+    /// The only node of the operators that the law does not look at.
+    pub(super) fn sound(dice: &mut Dice, operators: Vec<u64>) -> Self {
+        Self { operators, data_ms: 20, block_ms: dice.pick(&[100, 600, 1_400]), ..Self::default() }
+    }
+
     /// Gives it the orphan of an empty slot, on which it may stall or die.
     fn take_orphan(&mut self, dice: &mut Dice, slot: u64) {
         self.orphan_at = Some(slot.cast_signed());
@@ -103,8 +110,13 @@ impl BeaconNode {
 }
 
 impl Scenario {
+    /// In their order.
+    pub fn beacon_nodes_of(&self, operator: u64) -> impl Iterator<Item = &BeaconNode> {
+        self.beacon_nodes.iter().filter(move |node| node.operators.contains(&operator))
+    }
+
     /// A sync committee message in every slot, every validator's attestations, some blocks, and often no operator to spare.
-    fn ordinary_day(dice: &mut Dice) -> Self {
+    pub(super) fn ordinary_day(dice: &mut Dice) -> Self {
         let size = dice.pick(&[4, 4, 4, 7]);
         let latency_ms = dice.pick(&[20, 50, 100]);
         let mut day = Self {
@@ -177,20 +189,14 @@ impl Scenario {
         if dice.one_in(6) {
             day.restart(dice, &spare.operators[..1]);
         }
-        let block_ms = dice.pick(&[100, 600, 1_400]);
-        day.beacon_nodes.push(BeaconNode {
-            operators: others,
-            data_ms: 20,
-            block_ms,
-            ..BeaconNode::default()
-        });
+        day.beacon_nodes.push(BeaconNode::sound(dice, others));
         let mut more = day.clone();
         more.beacon_nodes.insert(place, spare);
         (day, more, place)
     }
 
     /// After a slot's duties, and back well within a slot: so two histories lose the same slots to it.
-    fn restart(&mut self, dice: &mut Dice, operators: &[u64]) {
+    pub(super) fn restart(&mut self, dice: &mut Dice, operators: &[u64]) {
         let from = (1 + dice.below(SLOTS / 2)) * SLOT_MS + 10_000;
         let until = from + dice.below(3) * SLOT_MS + 3_000 + dice.below(9_000);
         self.suffer(Fault::Crash { events: 0 }, operators, from..until);
@@ -219,6 +225,11 @@ impl Scenario {
         day.beacon_nodes = [Some(first), between, Some(spare)].into_iter().flatten().collect();
         if dice.one_in(2) {
             day.restart(dice, &all);
+        }
+        // An illness must be no less safe than the outage that it replaces.
+        if dice.one_in(3) {
+            let first = &mut day.beacon_nodes[0];
+            first.illness = Illness::draw(dice, seed | 1, std::mem::take(&mut first.down_ms));
         }
         day
     }

@@ -87,7 +87,10 @@ impl Scenario {
     pub fn publishers_of(&self, operator: u64) -> Vec<Publisher> {
         let mut own: Vec<_> =
             self.publishers.iter().filter(|node| node.operator == operator).cloned().collect();
-        own.extend(own.is_empty().then(|| Publisher { operator, ..Publisher::default() }));
+        if own.is_empty() {
+            let listed = self.beacon_nodes_of(operator).count();
+            own.resize(listed.max(1), Publisher { operator, ..Publisher::default() });
+        }
         own
     }
 

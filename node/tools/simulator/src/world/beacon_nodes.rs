@@ -1,6 +1,6 @@
 //! What each of an operator's several beacon nodes has of the chain, and what it answers with that.
 
-use beacon::{AttesterDuties, Head, ProposerDuties};
+use beacon::{AttesterDuties, Call, Head, ProposerDuties};
 use types::beacon::AttestationData;
 use types::{Checkpoint, CommitteeIndex, Epoch, Root, Slot, ValidatorIndex};
 
@@ -9,7 +9,7 @@ use super::{World, now_ms};
 use crate::executor::host;
 use crate::product::belief::Report;
 use crate::product::belief::history::{Block, HeadHistory};
-use crate::scenario::{BeaconNode, Kind, SLOT_MS, SLOTS_PER_EPOCH};
+use crate::scenario::{BeaconNode, Kind, SLOT_MS, SLOTS_PER_EPOCH, Symptom};
 
 /// The branch of a forked node's blocks.
 pub const FORK: u64 = 4;
@@ -25,12 +25,22 @@ const REMEMBERED: i64 = 128;
 impl World {
     /// Those of the current host, in their order.
     pub fn beacon_nodes(&self) -> Vec<BeaconNode> {
-        self.scenario
-            .beacon_nodes
-            .iter()
-            .filter(|node| node.operators.contains(&self.operator()))
-            .cloned()
-            .collect()
+        self.scenario.beacon_nodes_of(self.operator()).cloned().collect()
+    }
+
+    /// What a node's illness does to a request that comes now.
+    pub fn meet_illness(&mut self, node: &BeaconNode, call: Call) -> Option<Symptom> {
+        let symptom = node.illness.symptom_at(call, now_ms())?;
+        *self.ill_requests.entry(call.name()).or_default() += 1;
+        Some(symptom)
+    }
+
+    /// Whether a node builds for another address than the owner's: it ignores fee recipients, or is too ill to take them.
+    pub fn pays_stranger(&self, node: &BeaconNode, slot: Slot) -> bool {
+        let is_gloas = self.rules.forks_at(slot).beacon.is_gloas();
+        let call = if is_gloas { Call::SubmitPreferences } else { Call::PrepareProposers };
+        let symptom = node.illness.symptom_at(call, now_ms());
+        node.pays_stranger || matches!(symptom, Some(Symptom::Fails | Symptom::NotFound | Symptom::Hangs))
     }
 
     /// When a node gets the block of a slot. One that the committee proposes in comes just before attestations are due.
@@ -144,10 +154,11 @@ impl World {
         self.machines[host()].heads.get(&place).cloned().unwrap_or_default()
     }
 
-    /// What the current host's client knows of its nodes. Its probes are always up to date.
-    pub fn reports(&self) -> Vec<Report> {
+    /// What the current host's client knows of its nodes, for a kind of call. Its probes are always up to date.
+    pub fn reports(&self, call: Call) -> Vec<Report> {
         let report = |(place, node): (usize, &BeaconNode)| {
             let history = self.heads_of(place);
+            let routes = self.machines[host()].routes[place].lock();
             let is_up = !node.down_ms.contains(&now_ms());
             let head = if is_up { Some(self.header_at(node, i64::MAX)) } else { history.newest() };
             Report {
@@ -155,11 +166,12 @@ impl World {
                 history,
                 syncing_head: None,
                 is_serving: is_up,
-                is_reliable: is_up,
+                is_failing: routes.fails(call) || routes.fails(Call::AttestationData),
+                is_reliable: is_up && !routes.is_late(call),
                 has_kept_up: true,
             }
         };
-        self.beacon_nodes().iter().enumerate().map(report).collect()
+        self.scenario.beacon_nodes_of(self.operator()).enumerate().map(report).collect()
     }
 
     /// The rule of the defect `split-inferred`: two nodes have announced blocks in turn, or their justified epochs are two apart.

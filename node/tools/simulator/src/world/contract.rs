@@ -24,8 +24,8 @@ use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, EncryptedShare, SecretShare, SignerId, Vault, WatermarkFloor};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
-    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Neighbour, Occasion, Proofs,
-    SLOT_MS, SLOTS_PER_EPOCH, Scenario, VALIDATORS,
+    Change, Choice, Client, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Neighbour, Occasion,
+    Proofs, SLOT_MS, Scenario, VALIDATORS,
 };
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
@@ -112,13 +112,7 @@ impl Follower {
         } else if stored.is_some() {
             follower.armer.arm(shares.collect(), Arming::Resume)?;
         } else {
-            // As in `registry`'s initial sync, a registration is news until its committee has signed.
-            let news = follower.time(slot.cast_signed() - 3 * SLOTS_PER_EPOCH.cast_signed());
-            let with_news = |share: ShareToArm| ShareToArm {
-                committee_begins: follower.checkpoint.is_none() && share.since > Some(news),
-                ..share
-            };
-            let shares: Vec<_> = shares.map(with_news).collect();
+            let shares: Vec<_> = shares.collect();
             follower.armer.claim(&shares.iter().map(|share| share.place).collect::<Vec<_>>())?;
             follower.armer.arm(shares, Arming::Anew)?;
             follower.keep_exits(0, slot)?;
@@ -207,7 +201,14 @@ impl Follower {
             self.rules.network.first_slot(epoch),
             Some(self.scenario.justified(epoch)),
         );
+        let is_alone = !with(|world| world.is_equipped_with(Choice::Standby));
         for ShareToArm { place: SharePlace { validator, share }, secret, .. } in shares {
+            // Its committee was heard then.
+            if is_alone {
+                vault.close_watches(&[(validator, epoch)])?;
+            } else if !self.scenario.starts_late() {
+                with(|world| world.etcd.note_heard(validator, epoch));
+            }
             match secret {
                 ShareKey::Plain(secret) => {
                     vault.load_shares(
@@ -256,9 +257,7 @@ impl Follower {
                 let is_new = change.is_some_and(|change| change.slot > self.last_common_block(slot));
                 let since = share.since.filter(|_| is_new);
                 self.armer.claim(&[share.place])?;
-                let armed = self
-                    .armer
-                    .arm(vec![ShareToArm { since, committee_begins: is_new, ..share }], Arming::Anew);
+                let armed = self.armer.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
                 // Only a block of the node's future, or a share without a block, leaves no floor to store.
                 let may_fail =
                     with(|world| world.here().disk.has_failed() || world.wall_clock() < world.true_clock());
@@ -439,13 +438,15 @@ impl Follower {
         let since =
             self.last_change(validator, slot).map_or(0, |change| self.time(change.slot.cast_signed()));
         let since = self.checkpoint.as_ref().map_or(since, |checkpoint| checkpoint.time);
+        // The Go node does not wait by the time of the block: it attests from the epoch after the one in which it reads it.
+        let since = if self.scenario.setup(self.operator).client == Client::Capstan { since } else { 0 };
         // The simulated signer finds a secret by its public key.
         let secret = if self.has_remote_signer {
             ShareKey::Encrypted(Vec::new())
         } else {
             ShareKey::Plain(SecretKey(key))
         };
-        Some(ShareToArm { place, secret, since: Some(since), committee_begins: false })
+        Some(ShareToArm { place, secret, since: Some(since) })
     }
 
     /// Unix seconds.

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
-use types::Epoch;
+use types::{Epoch, PublicKeyBytes};
 
 use super::{World, now_ms, with};
 use crate::doubles::tokio::task::spawn_blocking;
@@ -52,6 +52,12 @@ impl Etcd {
     /// A shared row: the first byte of its key names the table.
     pub fn get(&self, table: u8, key: &[u8]) -> Option<&[u8]> {
         self.rows.get(&[&[table], key].concat()).map(Vec::as_slice)
+    }
+
+    /// As the active machine stores a quorum of a validator's committee (layout: `vault`'s `watch.rs`).
+    pub fn note_heard(&mut self, validator: PublicKeyBytes, epoch: Epoch) {
+        self.rows
+            .insert([&b"w"[..], &validator.0[..]].concat(), [0, epoch.0, 0].map(u64::to_le_bytes).concat());
     }
 
     fn rows(&self) -> Vec<ReplicatedRow> {

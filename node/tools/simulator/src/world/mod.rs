@@ -28,6 +28,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use network::Topic;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use types::{ChainRules, Slot, ValidatorIndex};
 
@@ -40,6 +41,7 @@ use crate::invariants::{consensus, duplicate_instance, readiness, repetition, sl
 use crate::mixer::Mixer;
 use crate::product::belief::branches::Branches;
 use crate::product::belief::history::{Block, HeadHistory};
+use crate::product::routes::Routes;
 use crate::product::sightings::Sightings;
 use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
 
@@ -70,6 +72,8 @@ pub struct World {
     pub results: results::Results,
     /// The slots of attestations whose source only the other branch has justified.
     pub other_sources: Vec<i64>,
+    /// How many requests or events of each route met an illness.
+    pub ill_requests: BTreeMap<&'static str, u64>,
     pub blocks: Blocks,
     pub payloads: Payloads,
     imports: publishers::Imports,
@@ -103,6 +107,8 @@ pub struct Machine {
     pub sightings: Sightings,
     /// What each of several beacon nodes has announced to its process.
     pub heads: BTreeMap<usize, HeadHistory>,
+    /// How each has lately answered its calls.
+    pub routes: Vec<Arc<Mutex<Routes>>>,
     /// How their chains compare.
     pub branches: Branches,
     /// The split that is on its disk.
@@ -143,6 +149,7 @@ impl World {
             readiness: readiness::Record::default(),
             sightings: Sightings::default(),
             heads: BTreeMap::new(),
+            routes: Vec::new(),
             branches: Branches::default(),
             split: None,
             memory: proposals::Memory::new(scenario),
@@ -168,6 +175,7 @@ impl World {
             on_chain: OnChain::new(),
             results: results::Results::new(),
             other_sources: Vec::new(),
+            ill_requests: BTreeMap::new(),
             blocks: Blocks::default(),
             payloads: Payloads::default(),
             imports: publishers::Imports::new(),

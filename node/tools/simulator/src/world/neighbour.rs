@@ -26,7 +26,7 @@ pub fn shares(scenario: &Scenario, operator: u64) -> Vec<ShareToArm> {
     let share = |validator| {
         let key = Key::of_share(validator, committee, operator);
         let place = SharePlace { validator: Key::of_validator(validator).bytes(), share: key.bytes() };
-        ShareToArm { place, secret: ShareKey::Plain(SecretKey(key)), since: Some(0), committee_begins: false }
+        ShareToArm { place, secret: ShareKey::Plain(SecretKey(key)), since: Some(0) }
     };
     let signs = committee.operators().contains(&operator)
         && neighbour != Neighbour::Liquidated

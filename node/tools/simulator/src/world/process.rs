@@ -65,21 +65,11 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
             });
         });
     } else if *fault == Fault::Rebuild {
-        executor::at(from, host, || {
-            kill();
-            with(|world| world.here().registry_slot = None);
-        });
+        executor::at(from, host, drop_registry);
+    } else if *fault == Fault::Reinstall {
+        executor::at(from, host, reinstall);
     } else if let Fault::Checkpoint { was_away, .. } = *fault {
-        executor::at(from, host, move || {
-            kill();
-            with(|world| {
-                world.here().registry_slot = None;
-                if !was_away {
-                    world.here().disk = Disk::new(&world.scenario);
-                    world.note_lost_history();
-                }
-            });
-        });
+        executor::at(from, host, if was_away { drop_registry } else { reinstall });
         return executor::at(from + 1_000_000, host, start);
     } else if matches!(fault, Fault::ClockStep { jump_ms, .. } if *jump_ms > 0) {
         return executor::at(until, host, || with(World::note_disregarded_records));
@@ -99,11 +89,24 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
     executor::at(until, host, start);
 }
 
-/// Starts the node unless it runs. A start that fails ends the process, which its service manager starts again after a second.
+fn drop_registry() {
+    kill();
+    with(|world| world.here().registry_slot = None);
+}
+
+fn reinstall() {
+    drop_registry();
+    with(|world| {
+        world.here().disk = Disk::new(&world.scenario);
+        world.note_lost_history();
+    });
+}
+
+/// Starts the node unless it runs, or is not installed. A start that fails ends the process, which its service manager starts again after a second.
 pub fn start() {
     let is_down = with(|world| {
         world.here().events_left = None;
-        !std::mem::replace(&mut world.here().is_started, true)
+        !world.suffers(Fault::Reinstall) && !std::mem::replace(&mut world.here().is_started, true)
     });
     if is_down {
         tracing::info!("node started");
@@ -148,7 +151,7 @@ fn wire() -> Option<()> {
     let follower = Follower::open(&vault, Arc::clone(&armer)).ok()?;
     let (inbox, events) = mpsc::channel(EVENT_QUEUE);
     // At the start of the history the nodes are taken to have been at work for long.
-    let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
+    let detect_duplicate_instance = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
     // The machines of a group have the shared history instead.
     let takes_over = member.is_none() && vault.is_restored().ok()?;
     let parts = OperatorInputs {
@@ -164,7 +167,7 @@ fn wire() -> Option<()> {
         directories: follower.directories.subscribe(),
         registry: follower.status.subscribe(),
         log,
-        safety: SafetyConfig { doppelganger: false, second_copy, registry_max_age: None },
+        safety: SafetyConfig { doppelganger: false, detect_duplicate_instance, registry_max_age: None },
         proposals: with(|world| world.proposals()),
         skips_silent_leaders: scenario.setup(operator).client == scenario::Client::Capstan
             && with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),

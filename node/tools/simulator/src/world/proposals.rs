@@ -103,7 +103,7 @@ impl World {
         } else {
             (Some(FIRST_RECIPIENT), true)
         };
-        let ignores_owner = node.is_some_and(|node| node.pays_stranger);
+        let ignores_owner = node.is_some_and(|node| self.pays_stranger(node, slot));
         let payee = if ignores_owner || conduct == Some(Conduct::PaysStranger) {
             STRANGER
         } else {

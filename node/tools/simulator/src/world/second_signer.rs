@@ -12,7 +12,7 @@ use crate::product::vault::Vault;
 use crate::scenario::{Fault, HEARING_SLOTS, Kind, Occasion, SLOT_MS, VALIDATORS};
 
 /// The other client's attestation is out so far into its slot.
-const ATTESTED_MS: u64 = 4_500;
+const ATTESTED_MS: i64 = 4_500;
 
 impl World {
     /// Whether the committee or the other client has been heard in an epoch.
@@ -23,7 +23,8 @@ impl World {
                 (*kind, validator, network.first_slot(epoch))..=(*kind, validator, network.last_slot(epoch));
             self.on_chain.range(slots).next().is_some()
         };
-        let is_out = |slot: Slot| (slot.0 - self.scenario.slot(0).0) * SLOT_MS + ATTESTED_MS <= now_ms();
+        let is_out =
+            |slot: Slot| self.place_of(slot) * SLOT_MS.cast_signed() + ATTESTED_MS <= now_ms().cast_signed();
         let is_elsewhere = self.scenario.is_run_elsewhere(validator, epoch);
         kinds.iter().any(submitted) || (is_elsewhere && is_out(self.vote_slot(validator, epoch)))
     }

@@ -135,7 +135,7 @@ impl Client {
         let note = |(request, answer): (&Request, Result<vault::ShareSignature, SignRefusal>)| {
             if let Some(wanted) = self.shares().get_mut(&request.signer.share) {
                 match answer {
-                    Ok(_) => wanted.watermarks = request.message.watermarks_after_signing(wanted.watermarks),
+                    Ok(_) => wanted.watermarks = request.watermarks_after_signing(wanted.watermarks),
                     Err(SignRefusal::NotArmed) => wanted.loaded = None,
                     Err(_) => {}
                 }
