@@ -115,7 +115,7 @@ impl Vault {
                     };
                     watermarks.fieldwise_max(by_validator.get(&share.validator).copied().unwrap_or_default())
                 };
-                let armed = kept.is_some() || floor.certainty == FloorStatus::Known;
+                let armed = kept.is_some() || floor.status == FloorStatus::Known;
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
@@ -201,12 +201,12 @@ impl Vault {
                 let Some(row) = tables.watermarks(share)?.filter(|row| row.armed || open.is_some()) else {
                     continue;
                 };
-                let certainty = open.map_or(floor.certainty, |open| open.certainty);
-                if certainty != FloorStatus::Known {
-                    self.keys.floors.insert_or_raise(*share, WatermarkFloor { certainty, ..floor });
+                let status = open.map_or(floor.status, |open| open.status);
+                if status != FloorStatus::Known {
+                    self.keys.floors.insert_or_raise(*share, WatermarkFloor { status, ..floor });
                 }
                 let raised = WatermarksRow {
-                    armed: certainty == FloorStatus::Known,
+                    armed: status == FloorStatus::Known,
                     watermarks: floor.raise_watermarks(Some(row.watermarks)),
                     ..row
                 };

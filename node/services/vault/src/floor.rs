@@ -81,7 +81,7 @@ pub struct WatermarkFloor {
     pub slot: Slot,
     /// Whether these minimum watermarks are final. If not, they are recomputed once the node learns the
     /// beacon chain's justified epoch or the current slot.
-    pub certainty: FloorStatus,
+    pub status: FloorStatus,
 }
 
 /// Whether a key share's minimum slashing protection watermarks ([`WatermarkFloor`]) are final. They are
@@ -105,7 +105,7 @@ impl WatermarkFloor {
     /// Creates minimum slashing protection watermarks that are final, and so safe to store.
     #[must_use]
     pub const fn new_final(source: Epoch, target: Epoch, slot: Slot) -> Self {
-        Self { source, target, slot, certainty: FloorStatus::Known }
+        Self { source, target, slot, status: FloorStatus::Known }
     }
 
     /// Returns placeholder minimum watermarks for a key share that is waiting until the node is sure of the
@@ -115,7 +115,7 @@ impl WatermarkFloor {
     pub fn placeholder(network: &NetworkRules, since: Option<Epoch>) -> Self {
         let target = since.map_or(Epoch(0), Epoch::next);
         let slot = since.map_or(Slot(0), |_| network.last_slot(target));
-        Self { source: Epoch(0), target, slot, certainty: FloorStatus::OpenTime }
+        Self { source: Epoch(0), target, slot, status: FloorStatus::OpenTime }
     }
 
     /// Returns minimum watermarks for a key share that is loaded now: they forbid attestations and blocks up
@@ -125,8 +125,8 @@ impl WatermarkFloor {
     pub fn at_current_slot(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
         let source = justified.map_or(plain, |justified| justified.min(plain));
-        let certainty = if justified.is_some() { FloorStatus::Known } else { FloorStatus::OpenSource };
-        Self { source, target: epoch, slot, certainty }
+        let status = if justified.is_some() { FloorStatus::Known } else { FloorStatus::OpenSource };
+        Self { source, target: epoch, slot, status }
     }
 
     /// Returns the minimum watermarks of a key share that was assigned to us in epoch `since`. They forbid
@@ -145,8 +145,7 @@ impl WatermarkFloor {
     #[must_use]
     pub fn with_min_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);
-        let plain =
-            if self.certainty == FloorStatus::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
+        let plain = if self.status == FloorStatus::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
         Self { source: self.source.max(plain), target, ..self }
     }
 
@@ -154,8 +153,8 @@ impl WatermarkFloor {
     /// epoch is applied only if it is final, because a stored watermark can never be lowered.
     #[must_use]
     pub fn raise_watermarks(self, old: Option<Watermarks>) -> Watermarks {
-        let Self { source, target, slot, certainty } = self;
-        let source = if certainty == FloorStatus::Known { source } else { Epoch(0) };
+        let Self { source, target, slot, status } = self;
+        let source = if status == FloorStatus::Known { source } else { Epoch(0) };
         old.unwrap_or_default().fieldwise_max(Watermarks { source, target, slot })
     }
 }
@@ -171,7 +170,7 @@ mod tests {
     fn in_force(floor: WatermarkFloor) -> Watermarks {
         let open = crate::open_floors::OpenFloors::default();
         let share = PublicKeyBytes([1; 48]);
-        if floor.certainty != FloorStatus::Known {
+        if floor.status != FloorStatus::Known {
             open.insert_or_raise(share, floor);
         }
         open.with_min_source(&share, floor.raise_watermarks(None))

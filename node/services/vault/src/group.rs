@@ -105,8 +105,8 @@ impl Vault {
                     (own.armed || open.is_some()) && own.watermarks.source < floor.source
                 };
                 if let Some(own) = tables.watermarks(&share)?.filter(is_below) {
-                    let certainty = open.map_or(floor.certainty, |open| open.certainty);
-                    floors.insert_or_raise(share, WatermarkFloor { certainty, ..floor });
+                    let status = open.map_or(floor.status, |open| open.status);
+                    floors.insert_or_raise(share, WatermarkFloor { status, ..floor });
                     tables.set_watermarks(&share, &WatermarksRow { armed: false, ..own })?;
                 }
             }

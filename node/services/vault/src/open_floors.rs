@@ -47,7 +47,8 @@ impl OpenFloors {
     pub(crate) fn remove_finalised(&self, stored: &[(PublicKeyBytes, WatermarkFloor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
-            if all.get(share) == Some(floor) {
+            let is_unchanged = all.get(share) == Some(floor);
+            if is_unchanged {
                 all.remove(share);
             }
         }
@@ -56,7 +57,7 @@ impl OpenFloors {
     /// Returns `true` if the share must not sign yet, because its minimum watermarks cannot be set until the
     /// node is sure of the current slot.
     pub(crate) fn awaits_clock_check(&self, share: &PublicKeyBytes) -> bool {
-        self.get(share).is_some_and(|floor| floor.certainty == FloorStatus::OpenTime)
+        self.get(share).is_some_and(|floor| floor.status == FloorStatus::OpenTime)
     }
 
     /// Refuses an attestation whose source epoch is below the key share's temporary minimum. That minimum is
@@ -80,10 +81,10 @@ impl OpenFloors {
         }
     }
 
-    /// Counts the key shares whose minimum watermarks are still temporary. `certainty` selects what they are
+    /// Counts the key shares whose minimum watermarks are still temporary. `status` selects what they are
     /// waiting for: the justified epoch, or the current slot.
-    pub(crate) fn count_with_status(&self, certainty: FloorStatus) -> usize {
-        self.lock().values().filter(|floor| floor.certainty == certainty).count()
+    pub(crate) fn count_with_status(&self, status: FloorStatus) -> usize {
+        self.lock().values().filter(|floor| floor.status == status).count()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, WatermarkFloor>> {
@@ -91,12 +92,19 @@ impl OpenFloors {
     }
 }
 
+/// A share's `open` floor, and the `floor` that was computed from it and stored.
+struct SettledFloor {
+    share: PublicKeyBytes,
+    open: WatermarkFloor,
+    floor: WatermarkFloor,
+}
+
 impl Vault {
-    /// Counts the key shares whose minimum slashing protection watermarks are still temporary. `certainty`
+    /// Counts the key shares whose minimum slashing protection watermarks are still temporary. `status`
     /// selects what they are waiting for: the justified epoch, or the current slot.
     #[must_use]
-    pub fn count_temporary_floors(&self, certainty: FloorStatus) -> usize {
-        self.keys.floors.count_with_status(certainty)
+    pub fn count_temporary_floors(&self, status: FloorStatus) -> usize {
+        self.keys.floors.count_with_status(status)
     }
 
     /// Computes and stores the final minimum watermarks of key shares that were loaded before the current
@@ -119,35 +127,36 @@ impl Vault {
         if shares.is_empty() {
             return Ok(());
         }
-        let settled = SlashingDbTxn::transact(&self.history, |tables| {
+        let settled = SlashingDbTxn::transact(&self.history, |transaction| {
             let mut settled = Vec::new();
             for share in &shares {
                 let Some(open) = floors.get(share) else { continue };
-                let Some(row) = tables.watermarks(share)? else { continue };
-                let lowest = if open.certainty == FloorStatus::OpenTime { present } else { Some(open) };
+                let Some(row) = transaction.watermarks(share)? else { continue };
+                let lowest = if open.status == FloorStatus::OpenTime { present } else { Some(open) };
                 let Some(lowest) = lowest else { continue };
                 let target = lowest.target.max(open.target);
                 let slot = lowest.slot.max(open.slot);
                 let mut floor = WatermarkFloor::at_current_slot(target, slot, justified);
                 if row.watermarks.source >= floor.source {
-                    floor.certainty = FloorStatus::Known;
+                    floor.status = FloorStatus::Known;
                 }
-                let armed = floor.certainty == FloorStatus::Known;
+                let armed = floor.status == FloorStatus::Known;
                 let raised =
                     WatermarksRow { armed, watermarks: floor.raise_watermarks(Some(row.watermarks)), ..row };
-                tables.update_watermarks(share, Some(row), raised)?;
-                settled.push((*share, open, floor));
+                transaction.update_watermarks(share, Some(row), raised)?;
+                settled.push(SettledFloor { share: *share, open, floor });
             }
             Ok(settled)
         })?;
         // Replacing or removing a share's temporary minimum watermarks can let it sign. So do it only now
         // that the transaction has committed, and the raised watermarks are on disk.
         let mut all = floors.lock();
-        for (share, open, floor) in settled {
-            if all.get(&share) != Some(&open) {
+        for SettledFloor { share, open, floor } in settled {
+            let is_unchanged = all.get(&share) == Some(&open);
+            if !is_unchanged {
                 continue;
             }
-            if floor.certainty == FloorStatus::Known {
+            if floor.status == FloorStatus::Known {
                 all.remove(&share);
             } else {
                 all.insert(share, floor);

@@ -64,7 +64,7 @@ pub struct ShareLoader {
     beacon_times: Box<dyn Fn() -> BeaconTimes + Send + Sync>,
     /// If our clock is more than this many slots past the beacon nodes' head block, we suspect that it is
     /// fast. The clock check clamps this limit to between one and eight epochs.
-    gap: u64,
+    max_head_age_slots: u64,
 }
 
 impl ShareLoader {
@@ -77,7 +77,7 @@ impl ShareLoader {
         justified: JustifiedEpoch,
         beacon_times: impl Fn() -> BeaconTimes + Send + Sync + 'static,
     ) -> Self {
-        Self { vault, clock, justified, beacon_times: Box::new(beacon_times), gap: 0 }
+        Self { vault, clock, justified, beacon_times: Box::new(beacon_times), max_head_age_slots: 0 }
     }
 
     /// Sets the registry's maximum age (`safety.registry_max_age_s`), which also limits how old the head
@@ -86,7 +86,10 @@ impl ShareLoader {
     #[must_use]
     pub fn with_registry_max_age(self, age: Option<Duration>) -> Self {
         let millis = age.map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
-        Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
+        Self {
+            max_head_age_slots: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0),
+            ..self
+        }
     }
 
     /// Follows the beacon chain's justified epoch in a background loop, once per slot. The loop also retries
@@ -179,7 +182,13 @@ impl ShareLoader {
     /// Returns the current slot, after checking our clock against the beacon nodes. `last_block` is the
     /// timestamp of the newest execution block that assigns us a key share.
     fn checked_current_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockCheckError> {
-        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.beacon_times)(), self.gap)
+        current_slot(
+            self.clock.rules(),
+            unix_millis(),
+            last_block,
+            &(self.beacon_times)(),
+            self.max_head_age_slots,
+        )
     }
 
     /// Returns the temporary slashing protection watermarks that a key share has until our clock has been
