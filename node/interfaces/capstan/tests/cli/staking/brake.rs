@@ -107,7 +107,9 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (json!([]), &json!(0)));
 
     let status = tell(&node, &honest, &slashing, "slashing brake engaged");
-    let engaged = json!([{ "owner": owner, "slashed": [key(0)], "validators": 2, "until_epoch": null }]);
+    let engaged = json!([{
+        "owner": owner, "slashed": [key(0)], "double_voted": [], "validators": 2, "until_epoch": null,
+    }]);
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (engaged.clone(), &json!(1)));
     has(command(&node, &["status"]).stdout, "slashing brake engaged");
     let validators = node.until("/v1/validators", Value::is_object);
