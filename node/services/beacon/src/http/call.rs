@@ -148,9 +148,9 @@ impl Call {
         )
     }
 
-    /// Whether a duty needs this call. The others are slow on healthy nodes too.
+    /// Whether duties need every node to answer this call. The others are slow on healthy nodes too.
     pub(crate) const fn is_needed(self) -> bool {
-        !matches!(self, Self::Stakes | Self::Earnings | Self::Payout | Self::SyncCommittee)
+        !matches!(self, Self::Stakes | Self::Rewards | Self::Earnings | Self::Payout | Self::SyncCommittee)
     }
 
     /// Whether a beacon node that leaves this call unanswered is ill itself, rather than its relay or a

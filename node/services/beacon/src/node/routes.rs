@@ -64,7 +64,11 @@ impl Routes {
         self.asked(call).is_late = true;
     }
 
+    /// A node that gives attestation data again counted as down, so it begins anew like one that was.
     pub fn note_answer(&mut self, call: Call) {
+        if call == Call::AttestationData && self.fails(call) {
+            self.routes.retain(|other, _| *other == call);
+        }
         let route = self.asked(call);
         route.failures = 0;
         route.last_failure = None;
@@ -149,6 +153,17 @@ mod tests {
         assert_eq!(routes.unanswered(), [Unanswered { call: CALL, why: "request timed out".into() }]);
         routes.note_unread_answer(CALL);
         assert!(!routes.fails(CALL));
+    }
+
+    #[test]
+    fn other_failures_end_only_when_attestation_data_come_back() {
+        let mut routes = failed_twice(&CallError::Timeout);
+        for is_kept in [false, true] {
+            routes.note_failure(Call::Validators, &CallError::Timeout);
+            routes.note_failure(Call::Validators, &CallError::Timeout);
+            routes.note_answer(CALL);
+            assert_eq!(routes.fails(Call::Validators), is_kept);
+        }
     }
 
     #[test]
