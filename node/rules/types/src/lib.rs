@@ -7,7 +7,7 @@
 //! * [`message`]: gossip messages and their stateless checks;
 //! * [`vote`], [`duty`], [`committee`]: beacon votes, duties and committees;
 //! * [`consensus_data`], [`share`]: the other values of consensus, and a validator's record;
-//! * [`preset`], [`beacon`], [`signable`], [`signing`]: objects of the beacon chain and what is signed of them;
+//! * [`preset`], [`beacon`], [`signable`], [`signing`]: objects of the beacon chain, and what is signed;
 //! * [`receipts`]: receipts of the execution chain, and their Merkle proofs;
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to refuse;
