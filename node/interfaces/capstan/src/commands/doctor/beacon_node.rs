@@ -142,10 +142,11 @@ async fn check_one(
     let of_node = |what: &str| format!("beacon node {name} {what}");
     let offline =
         |_: &str| Reason::BeaconNodeOptimistic { detail: of_node("reports its execution client offline") };
+    let version = status.version.unwrap_or_default();
     let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
-            format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
+            format!("{name}: {version}, synced to slot {head}"),
             OPTIMISTIC,
         ).failed_because(offline),
         Grade::Failed.on_error(
@@ -165,16 +166,33 @@ async fn check_one(
                 .map_err(|_| format!("{name}: no events in {EVENT_SLOTS} slots")),
             "duties start late without head events: allow /eth/v1/events through every proxy, unbuffered",
         ).because(Reason::BeaconNodeNoEvents { detail: of_node("sends no events") }),
-        Grade::Warning.max(Grade::Failed.when(config.safety.doppelganger)).on_error(
-            "beacon liveness",
-            liveness
-                .map(|_| format!("{name}: answers"))
-                .map_err(|error| format!("without the liveness endpoint, the doppelganger check takes an epoch longer: {error}")),
-            LIVENESS_FLAGS,
-        ).failed_because(|_| Reason::LivenessUnknown),
+        liveness_finding(&name, &version, liveness.err(), config.safety.doppelganger),
     ];
     let deadlines = habits::check_deadlines(&name.to_string(), &chain.deadlines, rules);
     Ok(TestResult::Serves(findings.into_iter().chain(relay).chain(deadlines).collect()))
+}
+
+/// `checks_start` is `safety.doppelganger`.
+fn liveness_finding(
+    name: &impl Display,
+    version: &str,
+    error: Option<impl Display>,
+    checks_start: bool,
+) -> Finding {
+    const WHAT: &str = "beacon liveness";
+    if let Some(error) = error {
+        let detail =
+            format!("without the liveness endpoint, the doppelganger check takes an epoch longer: {error}");
+        let grade = Grade::Warning.max(Grade::Failed.when(checks_start));
+        return grade.of(WHAT, detail, LIVENESS_FLAGS).failed_because(|_| Reason::LivenessUnknown);
+    }
+    if version.starts_with("Nimbus") {
+        let detail = format!(
+            "{name}: Nimbus hears too few attestations, so with it alone the doppelganger check takes an epoch longer"
+        );
+        return Grade::Warning.of(WHAT, detail, "keep a beacon node of another client in beacon.urls");
+    }
+    Grade::Ok.of(WHAT, format!("{name}: answers"), "")
 }
 
 fn relay_finding(name: &impl Display, state: &RelayState) -> Finding {
@@ -328,6 +346,14 @@ mod tests {
         };
         assert_eq!([code(false, false), code(false, true)], ["beacon_unavailable", "spare_beacon_node_down"]);
         assert_eq!([code(true, false), code(true, true)], ["beacon_optimistic", "beacon_node_optimistic"]);
+    }
+
+    #[test]
+    fn liveness_that_the_doppelganger_check_cannot_use_is_not_ok() {
+        let grade = |version, error: Option<&str>| liveness_finding(&"a", version, error, true).grade;
+        assert_eq!(grade("Lighthouse/v9.0.0", None), Grade::Ok);
+        assert_eq!(grade("Nimbus/v26.12.1", None), Grade::Warning);
+        assert_eq!(grade("teku/v26.12.1", Some("400")), Grade::Failed);
     }
 
     #[test]
