@@ -66,7 +66,11 @@ impl NodeView for Ailing {
             score: Some(score),
             ..Status::default()
         };
-        status.beacon.nodes.push(BeaconNode { optimistic: Some(false), ..BeaconNode::default() });
+        status.beacon.nodes.push(BeaconNode {
+            optimistic: Some(false),
+            unanswered: vec!["header".into()],
+            ..BeaconNode::default()
+        });
         status
     }
 
