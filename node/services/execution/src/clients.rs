@@ -14,7 +14,7 @@ use crate::failures::Failures;
 use crate::{BlockRef, CallError, Client, Limits, Pacer, is_hosted};
 
 /// Divides the call timeout, for the time after which a request is overdue.
-const PATIENCE_DIVISOR: u32 = 5;
+const MAX_WAIT_DIVISOR: u32 = 5;
 /// Multiplies the call timeout for a history client.
 const HISTORY_TIMEOUT_FACTOR: u32 = 6;
 
@@ -101,12 +101,12 @@ impl Fallback {
     }
 
     /// The time after which a request is overdue.
-    pub(crate) fn patience(&self) -> Duration {
-        self.timeout / PATIENCE_DIVISOR
+    pub(crate) fn max_wait(&self) -> Duration {
+        self.timeout / MAX_WAIT_DIVISOR
     }
 
     pub(crate) fn rest_left(&self) -> Duration {
-        self.failures.lock().rest_left(self.patience())
+        self.failures.lock().rest_left(self.max_wait())
     }
 
     pub(crate) fn is_resting(&self) -> bool {
@@ -277,8 +277,8 @@ impl Clients {
 
     /// Whether a client has failed repeatedly, and so lately that it is of use only if no other is.
     pub fn is_resting(&self, place: usize) -> bool {
-        let patience = self.timeout / PATIENCE_DIVISOR;
-        self.endpoints.get(place).is_some_and(|endpoint| !endpoint.failures.rest_left(patience).is_zero())
+        let max_wait = self.timeout / MAX_WAIT_DIVISOR;
+        self.endpoints.get(place).is_some_and(|endpoint| !endpoint.failures.rest_left(max_wait).is_zero())
     }
 
     /// Forgets the failures of a client that succeeded.

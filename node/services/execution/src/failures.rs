@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// The longest rest is the patience doubled so often: about a minute by default. A client that has mended
+/// The longest rest is `max_wait` doubled so often: about a minute by default. A client that has mended
 /// must be back long before the registry is too old to sign with.
 const MAX_DOUBLINGS: u32 = 5;
 
@@ -24,15 +24,15 @@ impl Failures {
     }
 
     /// What is left of the client's rest.
-    pub(crate) fn rest_left(self, patience: Duration) -> Duration {
-        self.last.map_or(Duration::ZERO, |last| self.rest(patience).saturating_sub(last.elapsed()))
+    pub(crate) fn rest_left(self, max_wait: Duration) -> Duration {
+        self.last.map_or(Duration::ZERO, |last| self.rest(max_wait).saturating_sub(last.elapsed()))
     }
 
     /// A single failure earns no rest: that client must be able to take over from a spare that is worse.
-    fn rest(self, patience: Duration) -> Duration {
+    fn rest(self, max_wait: Duration) -> Duration {
         match self.count.saturating_sub(1).min(MAX_DOUBLINGS) {
             0 => Duration::ZERO,
-            doublings => patience.saturating_mul(1 << doublings),
+            doublings => max_wait.saturating_mul(1 << doublings),
         }
     }
 }

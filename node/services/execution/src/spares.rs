@@ -70,7 +70,7 @@ impl Client {
 
     /// Sends the request to a spare when it is overdue. Returns the spare's name if it answers.
     async fn race(&self, spare: &Fallback, method: &'static str, request: &Request) -> Option<Arc<str>> {
-        sleep(spare.patience().max(spare.rest_left())).await;
+        sleep(spare.max_wait().max(spare.rest_left())).await;
         let client = spare.client(self).await.ok()?;
         let answers: Result<Vec<Option<IgnoredAny>>, _> = match request {
             Request::Call(parameters) => client.call(method, parameters.clone()).await.map(|one| vec![one]),
@@ -109,7 +109,7 @@ impl Client {
                 client.call("eth_getBlockByNumber", rpc_params![tag, false]).await.ok()?;
             Some(SpareBlock { spare: Arc::clone(&client.name), header: header? })
         };
-        let answer = timeout(spare.patience(), Box::pin(ask)).await;
+        let answer = timeout(spare.max_wait(), Box::pin(ask)).await;
         if answer.is_err() {
             spare.failed();
         }

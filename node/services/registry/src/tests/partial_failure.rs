@@ -22,7 +22,7 @@ const DISTANCE: u64 = 8;
 /// that a busy machine's own delays are small beside it.
 const REQUEST: Duration = Duration::from_secs(30);
 /// For what is not measured.
-const PATIENCE: Duration = Duration::from_secs(120);
+const MAX_WAIT: Duration = Duration::from_secs(120);
 /// Rows that run at once. They mostly wait.
 const AT_ONCE: usize = 8;
 
@@ -174,7 +174,7 @@ async fn cost(phase: Phase, fault: Fault, url: fn(&Running) -> Url, limit: Durat
     }
     let mut watched = Watched::start(&clients, defaults());
     if phase != Phase::FirstStart {
-        timeout(PATIENCE, watched.whole(&clients)).await.map_err(|_| "no start")?;
+        timeout(MAX_WAIT, watched.whole(&clients)).await.map_err(|_| "no start")?;
         watched.spy.asked();
         clients.afflict_first(fault);
         clients.change(advance);
@@ -203,7 +203,7 @@ async fn row(phase: Phase, fault: Fault, url: fn(&Running) -> Url, down: &Cost) 
 }
 
 async fn holds_in(phase: Phase) {
-    let down = cost(phase, DOWN, Running::http, PATIENCE).await.unwrap();
+    let down = cost(phase, DOWN, Running::http, MAX_WAIT).await.unwrap();
     let illnesses = QUESTIONS.map(|questions| SYMPTOMS.map(|symptom| Illness { questions, symptom }));
     let others = [Fault::Lags(3), Fault::Lags(2 * DISTANCE + 3), Fault::FinalityStands];
     let faults = illnesses.into_iter().flatten().map(Fault::Ill).chain(others);
@@ -279,7 +279,7 @@ async fn a_client_that_stands_on_the_old_branch_does_not_hold_up_a_deep_reorg() 
     });
     let hash = sound.chain().hash(199);
     let is_followed = |status: &RegistryStatus| status.block.is_some_and(|block| block.hash == hash);
-    timeout(PATIENCE / 2, node.until(is_followed)).await.unwrap();
+    timeout(MAX_WAIT / 2, node.until(is_followed)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
