@@ -108,8 +108,10 @@ async fn review_pair(chains: &impl Chains, belief: &Belief, pair: Pair) {
 /// if its last verified head is on that node's chain. With an agreement above 1, other nodes confirm them.
 pub(crate) async fn confirm(chains: &impl Chains, node: NodeId, data: &AttestationData) -> bool {
     let checkpoints = (data.source, data.target);
-    let is_new = !chains.with_branches(|branches| branches.was_taken(node, checkpoints));
-    let is_confirmed = !is_new || chains.belief().agreement > 1 || could_compare(chains, node, data).await;
+    let was_taken = |node| chains.with_branches(|branches| branches.was_taken(node, checkpoints));
+    let before = chains.belief();
+    let is_known = was_taken(node) || before.lead_of(node).is_some_and(|lead| was_taken(lead.node));
+    let is_confirmed = is_known || before.agreement > 1 || could_compare(chains, node, data).await;
     chains.with_branches(|branches| branches.set_confirmed(node, is_confirmed));
     let is_in_use = is_confirmed && !chains.belief().is_left_out(node);
     if is_in_use {
@@ -122,8 +124,7 @@ pub(crate) async fn confirm(chains: &impl Chains, node: NodeId, data: &Attestati
 async fn could_compare(chains: &impl Chains, node: NodeId, data: &AttestationData) -> bool {
     let belief = read_untold_heads(chains, (0..node.0).map(NodeId)).await;
     let Some(lead) = belief.lead_of(node) else { return true };
-    let is_given = chains.with_branches(|branches| branches.was_taken(lead.node, (data.source, data.target)));
-    if is_given || lead.head.root == data.beacon_block_root {
+    if lead.head.root == data.beacon_block_root {
         return true;
     }
     let has_told = belief.side(node).is_some_and(|spare| spare.head.root == data.beacon_block_root);

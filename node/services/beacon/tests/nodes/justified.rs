@@ -3,7 +3,6 @@
 use crate::support::*;
 use beacon::{BeaconError, BeaconNodes, Settings};
 use common::time::unix_seconds;
-use std::time::Duration;
 use types::{Epoch, Root};
 
 fn checkpoints(justified: u8, is_optimistic: bool) -> Answer {
