@@ -154,7 +154,7 @@ impl Node {
             call,
             is_optional: request.is_optional,
             started,
-            patience: self.budgets.patience(call),
+            max_wait: self.budgets.max_wait(call),
         };
         let result = match exchange::send(&self.http, request, deadline, &recorder).await {
             // Parse errors may quote secrets.

@@ -319,7 +319,7 @@ impl Budgets {
 
     /// How long a response may take before its beacon node counts as late for such calls.
     #[must_use]
-    pub fn patience(&self, call: Call) -> Duration {
+    pub fn max_wait(&self, call: Call) -> Duration {
         self.of(call).hedge_delay.max(self.choice)
     }
 

@@ -22,14 +22,14 @@ pub(super) struct Recorder {
     pub is_optional: bool,
     pub started: Instant,
     /// A response that takes longer is late.
-    pub patience: Duration,
+    pub max_wait: Duration,
 }
 
 impl Recorder {
     /// Records the end of the request; `on_answer` records a success.
     pub fn record(&self, failure: Option<&CallError>, on_answer: fn(&mut Routes, Call)) {
         let mut routes = self.routes.lock();
-        routes.note_pace(self.call, self.started.elapsed(), self.patience);
+        routes.note_pace(self.call, self.started.elapsed(), self.max_wait);
         match failure {
             None => on_answer(&mut routes, self.call),
             // Some clients do not tell the proposers of the next epoch.
@@ -51,7 +51,7 @@ impl Drop for Exchange<'_> {
         let Some(response) = self.response.take() else { return };
         let Ok(runtime) = Handle::try_current() else { return };
         let recorder = self.recorder.clone();
-        if recorder.started.elapsed() > recorder.patience {
+        if recorder.started.elapsed() > recorder.max_wait {
             recorder.routes.lock().note_overdue(recorder.call);
         }
         runtime.spawn(async move {

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 /// A single failure may be a hiccup.
 const FAILURES_IN_A_ROW: u32 = 2;
 
-/// Attestation data that keep taking so many times the patience are reported as too slow.
+/// Attestation data that keep taking so many times the max wait are reported as too slow.
 const FAR_TOO_SLOW: u32 = 4;
 
 /// A call that a beacon node keeps leaving unanswered.
@@ -51,11 +51,11 @@ impl Routes {
         Self { memory, routes: BTreeMap::new() }
     }
 
-    /// Records how long a request took. After `patience` it was late.
-    pub fn note_pace(&mut self, call: Call, took: Duration, patience: Duration) {
+    /// Records how long a request took. After `max_wait` it was late.
+    pub fn note_pace(&mut self, call: Call, took: Duration, max_wait: Duration) {
         let route = self.asked(call);
-        let is_slow = call == Call::AttestationData && took > patience.saturating_mul(FAR_TOO_SLOW);
-        route.is_late = took > patience;
+        let is_slow = call == Call::AttestationData && took > max_wait.saturating_mul(FAR_TOO_SLOW);
+        route.is_late = took > max_wait;
         route.slow = [route.slow[1], is_slow.then_some(took)];
     }
 
