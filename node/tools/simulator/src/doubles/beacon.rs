@@ -164,8 +164,8 @@ async fn tell(call: Call, news: impl FnOnce(&mut World)) -> Answer<()> {
     .await?
 }
 
-/// The simulated network has no subnets, so a subscription only takes its time, and only among several nodes.
-async fn subscribe(call: Call) -> Answer<()> {
+/// For a call that has no effect here. It only takes its time, and only among several nodes.
+async fn ask_in_vain(call: Call) -> Answer<()> {
     if several::are_listed() { several::exchange(call).await } else { Ok(()) }
 }
 
@@ -426,7 +426,9 @@ impl BeaconNodes {
 
     /// Only of the committee's own blocks: inclusion is not tracked here.
     pub async fn block_votes(&self, root: Root) -> Answer<BlockVotes> {
-        let Some((slot, proposer)) = world::with(|world| world.published(root)) else { return unavailable() };
+        let Some((slot, proposer)) = world::with(|world| world.published(root)) else {
+            return ask_in_vain(Call::BlockVotes).await.and(unavailable());
+        };
         ask_unless(Call::BlockVotes, &[Fault::BeaconStalled], |world| BlockVotes {
             root,
             slot,
@@ -450,11 +452,11 @@ impl BeaconNodes {
     }
 
     pub async fn subscribe_committees(&self, _: &[CommitteeSubscription]) -> Answer<()> {
-        subscribe(Call::CommitteeSubscriptions).await
+        ask_in_vain(Call::CommitteeSubscriptions).await
     }
 
     pub async fn subscribe_sync_committees(&self, _: &[SyncSubscription]) -> Answer<()> {
-        subscribe(Call::SyncSubscriptions).await
+        ask_in_vain(Call::SyncSubscriptions).await
     }
 }
 

@@ -36,7 +36,7 @@ impl Exchange {
     /// For a request that ends at a known moment.
     fn begin(routes: Arc<Mutex<Routes>>, call: Call, end: Instant, failure: Option<CallError>) -> Self {
         let took = end.saturating_duration_since(Instant::now());
-        let patience = budgets().patience(call);
+        let patience = budgets().max_wait(call);
         let is_plain = took <= patience && failure.is_none();
         let shared = Arc::clone(&routes);
         let record = move || {

@@ -138,6 +138,7 @@ fn may_sign(world: &World, operator: u64, duty: &Duty) -> bool {
         earlier.validator == duty.validator
             && earlier.slot + DUTY_SLOTS <= duty.slot
             && scenario.epoch_of(earlier.slot).next() >= first
+            && end_of_wait(scenario, operator, earlier) == Some(first)
             && is_at_work(scenario, operator, earlier)
             && is_completed(world, earlier)
     };

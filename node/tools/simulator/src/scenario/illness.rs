@@ -100,7 +100,12 @@ impl Illness {
         let common = (!dice.one_in(3)).then(|| Symptom::draw(dice));
         let taken = (0..).zip(all).filter(|(place, _)| places.contains(place));
         let routes = taken.map(|(_, route)| (route, common.unwrap_or_else(|| Symptom::draw(dice))));
-        Self { routes: routes.collect(), ms }
+        let mut illness = Self { routes: routes.collect(), ms };
+        // A node is asked for a payload only after it has refused one.
+        if illness.is_only_of(&[Call::Payload]) {
+            illness.routes.push((Route(Call::PublishPayload), Symptom::Fails));
+        }
+        illness
     }
 
     pub const fn is_none(&self) -> bool {
@@ -133,7 +138,9 @@ impl Scenario {
         day.add_other_duties(dice, &illness);
 
         let all = Vec::from_iter(day.operators());
-        let count = dice.pick(&[1, 1, 2, day.size]);
+        // Only a leader has a payload.
+        let is_of_payloads = illness.is_only_of(&[Call::PublishPayload, Call::Payload]);
+        let count = if is_of_payloads { day.size } else { dice.pick(&[1, 1, 2, day.size]) };
         let some = dice.some(count, all.clone());
         let others = all.into_iter().filter(|operator| !some.contains(operator)).collect();
         for _ in 0..dice.pick(&[1, 1, 1, 2]) {

@@ -1,5 +1,6 @@
 //! Days on which a committee begins to sign, or hears of its owner's slashing, while a client outside SSV may run one of its validators.
 
+use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 use types::Epoch;
 
@@ -161,6 +162,27 @@ impl Scenario {
         });
     }
 
+    /// Without its occasion a committee rightly signs beside the other client, so a failure must not shrink to that.
+    pub(super) fn validate_occasion(&self) -> Result<()> {
+        let Some(it) = self.second_signer.as_ref().filter(|it| !it.epochs.is_empty()) else { return Ok(()) };
+        let starts_late = |operator| {
+            let is_late = |one: &Incident| one.ms.start == 1 && epoch(one.ms.end / SLOT_MS) >= 3;
+            let mut own = self.incidents.iter().filter(|one| one.operators.contains(&operator));
+            own.any(|one| one.fault == Fault::Reinstall && is_late(one))
+        };
+        let is_there = match it.occasion {
+            Occasion::Registration | Occasion::Reactivation => self.registry.len() == 2,
+            Occasion::Slashing => true,
+            Occasion::FirstStart => self.operators().all(starts_late),
+            Occasion::NewDatabase | Occasion::LateStandby | Occasion::GoNodesStop => false,
+        };
+        ensure!(
+            is_there,
+            "a second signer needs a removal and a registration, a slashing, or first starts from epoch 3 on"
+        );
+        Ok(())
+    }
+
     /// Whether the other client signs for a validator in an epoch.
     pub fn is_run_elsewhere(&self, validator: u64, Epoch(epoch): Epoch) -> bool {
         let signs = |it: &SecondSigner| it.epochs.iter().any(|its| self.epoch + its == epoch);
@@ -233,11 +255,25 @@ impl Scenario {
             && self.duties.iter().filter(is_theirs).any(is_recent)
     }
 
+    /// A node that is restored in the wait after a registration with the same operators has forgotten that it
+    /// signed itself. That costs one epoch, as the threat model says.
+    fn may_await_itself(&self, duty: &Duty) -> bool {
+        let Some(change) = self.last_change(duty.validator, duty.slot) else { return false };
+        let registered = self.epoch_of(change.slot);
+        let is_in_the_wait = |one: &Incident| {
+            (registered..=registered.next()).contains(&self.epoch_of(one.ms.start / SLOT_MS))
+        };
+        self.handover(duty.validator, duty.slot, duty.slot).is_none()
+            && self.epoch_of(duty.slot) == registered.saturating_add(2)
+            && self.incidents.iter().any(|one| one.fault == Fault::Restore && is_in_the_wait(one))
+    }
+
     /// Whether a guard that protects against other signers may hold a duty.
     pub fn may_be_held(&self, duty: &Duty) -> bool {
         self.may_await_handover(duty)
             || self.may_await_silence(duty)
             || self.may_await_former_operators(duty)
+            || self.may_await_itself(duty)
             || self.may_await_new_databases(duty)
     }
 

@@ -49,6 +49,7 @@ impl Scenario {
         self.validate_checkpoints()?;
         self.validate_proposals()?;
         self.validate_publishers()?;
+        self.validate_occasion()?;
         ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
         Ok(())
     }

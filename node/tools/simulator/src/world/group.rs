@@ -28,6 +28,9 @@ const CLOCK_SETTLING_MS: u64 = 2 * SLOT_MS;
 /// As in `standby`: after a longer pause into a new epoch the watermarks are raised to the present.
 const SHORT_PAUSE: u64 = 3;
 
+/// The first byte of the keys of watches.
+const WATCHES: u8 = b'w';
+
 /// Linearizable and durable, as the product assumes.
 pub struct Etcd {
     position: Position,
@@ -57,7 +60,7 @@ impl Etcd {
     /// As the active machine stores a quorum of a validator's committee (layout: `vault`'s `watch.rs`).
     pub fn note_heard(&mut self, validator: PublicKeyBytes, epoch: Epoch) {
         self.rows
-            .insert([&b"w"[..], &validator.0[..]].concat(), [0, epoch.0, 0].map(u64::to_le_bytes).concat());
+            .insert([&[WATCHES], &validator.0[..]].concat(), [0, epoch.0, 0].map(u64::to_le_bytes).concat());
     }
 
     fn rows(&self) -> Vec<ReplicatedRow> {
@@ -143,6 +146,7 @@ impl Member {
     pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armer: Arc<ShareLoader>, clock: SlotClock) {
         // The first machine has the lease when the history begins.
         sleep_until(now() + if host() == 0 { 0 } else { POLL_MS * 500 }).await;
+        let mut followed = Vec::new();
         loop {
             let is_barred = with(|world| world.suffers(Fault::EtcdDown) || world.clock_has_jumped());
             let is_active = self.known().term.is_some() && !is_barred && with(|world| world.etcd.renew());
@@ -150,7 +154,9 @@ impl Member {
                 self.known().term = None;
                 if !is_barred {
                     self.known().claim = with(|world| world.etcd.claim);
-                    self.take_over(&vault, &armer, &clock).await;
+                    if self.take_over(&vault, &armer, &clock).await.is_none() {
+                        follow_watches(&vault, &clock, &mut followed);
+                    }
                 }
             }
             sleep_until(now() + POLL_MS * 1_000).await;
@@ -195,6 +201,20 @@ impl Member {
         }
         tracing::info!(term = position.term, "this machine is active");
         Some(())
+    }
+}
+
+/// A machine that stands by learns which committees the active one has heard. `followed` is what it has merged last.
+fn follow_watches(vault: &Vault, clock: &SlotClock, followed: &mut Vec<ReplicatedRow>) {
+    let position = with(|world| world.etcd.position);
+    let mut rows = with(|world| world.etcd.rows());
+    rows.retain(|row| row.key.first() == Some(&WATCHES));
+    let chain = clock.rules().beacon.genesis.genesis_validators_root;
+    if rows != *followed
+        && group::merge_replicated_rows(vault.slashing_db(), chain, position, &rows).is_ok()
+        && vault.load_pauses_and_watches().is_ok()
+    {
+        *followed = rows;
     }
 }
 
