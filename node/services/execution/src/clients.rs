@@ -65,6 +65,8 @@ pub(crate) struct Fallback {
     /// Listed in `execution.history_urls`.
     pub is_for_history: bool,
     timeout: Duration,
+    /// With an older head it wins no race.
+    pub late_after: Duration,
     counter: Counter,
     connected: Mutex<Option<Arc<Client>>>,
     /// Those of the endpoint, and those as a fallback since.
@@ -143,6 +145,7 @@ pub struct Clients {
     endpoints: Vec<Endpoint>,
     history: Vec<Endpoint>,
     timeout: Duration,
+    late_after: Duration,
     /// Request timings of all the clients.
     pub counter: Counter,
     /// New client URLs, configured while the node runs.
@@ -166,8 +169,20 @@ pub fn check_urls(urls: &[Url]) -> Result<(), &'static str> {
 impl Clients {
     /// Does not connect yet. `timeout` is per call.
     pub fn new(urls: &[Url], timeout: Duration) -> Self {
-        let (endpoints, history) = (Endpoint::all(urls), Vec::new());
-        Self { endpoints, history, timeout, counter: Counter::default(), changes: None }
+        Self {
+            endpoints: Endpoint::all(urls),
+            history: Vec::new(),
+            timeout,
+            late_after: Duration::MAX,
+            counter: Counter::default(),
+            changes: None,
+        }
+    }
+
+    /// Lets a spare [overtake](Self::connect_raced) a slow client only while its head is no older than this.
+    #[must_use]
+    pub fn with_late_after(self, late_after: Duration) -> Self {
+        Self { late_after, ..self }
     }
 
     /// Adds history clients, which are asked only for blocks that all the others lack. [`Self::count`] omits
@@ -197,7 +212,7 @@ impl Clients {
             (split(&self.endpoints), split(&self.history));
         let endpoints = if own.is_empty() { std::mem::take(&mut hosted) } else { own };
         let history = [own_history, hosted, hosted_history].concat();
-        Self { endpoints, history, timeout: self.timeout, counter: self.counter.clone(), changes: None }
+        Self { endpoints, history, counter: self.counter.clone(), changes: None, ..*self }
     }
 
     /// Whether the configured URLs have changed.
@@ -241,6 +256,7 @@ impl Clients {
             endpoint: endpoint.clone(),
             is_for_history,
             timeout: self.timeout.saturating_mul(if is_for_history { HISTORY_TIMEOUT_FACTOR } else { 1 }),
+            late_after: self.late_after,
             counter: self.counter.clone(),
             connected: Mutex::default(),
             failures: endpoint.failures.into(),

@@ -2,10 +2,13 @@
 //!
 //! So no way of being slow, silent or behind needs a rule of its own, and a lone client keeps all its time. A
 //! spare's answer only decides who is asked next. It is never used: one read has one client's view.
+//!
+//! A quick refusal, a chain that stands still and the blocks of another branch are no delivery.
 
 use std::future::pending;
 use std::sync::Arc;
 
+use common::time::unix_seconds;
 use futures::future::{BoxFuture, join_all};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use jsonrpsee::core::params::ArrayParams;
@@ -16,7 +19,7 @@ use serde_json::value::RawValue;
 use tokio::time::{sleep, timeout};
 
 use crate::clients::Fallback;
-use crate::{CallError, Client, Header};
+use crate::{BlockRef, CallError, Client, Header};
 
 /// The parameters of a call, as JSON.
 #[derive(Clone)]
@@ -68,43 +71,49 @@ impl Client {
         })
     }
 
-    /// Sends the request to a spare when it is overdue. Returns the spare's name if it answers.
+    /// Sends the request to a spare when it is overdue. Returns the spare's name if it answers, and its head
+    /// is not late.
     async fn race(&self, spare: &Fallback, method: &'static str, request: &Request) -> Option<Arc<str>> {
         sleep(spare.max_wait().max(spare.rest_left())).await;
         let client = spare.client(self).await.ok()?;
+        let head = client.head().await.ok()?;
+        if unix_seconds().saturating_sub(head.timestamp()) > spare.late_after.as_secs() {
+            return None;
+        }
         let answers: Result<Vec<Option<IgnoredAny>>, _> = match request {
             Request::Call(parameters) => client.call(method, parameters.clone()).await.map(|one| vec![one]),
             Request::Batch(questions) => client.batch(method, questions.clone()).await,
         };
         let has_answered = match answers {
             Ok(answers) => answers.iter().all(Option::is_some),
-            // A read from that spare would do with another method, or a smaller range.
-            Err(error) => error.is_refusal(),
+            // A read from that spare would do with another method.
+            Err(error) => error.is_unknown_method(),
         };
         has_answered.then(|| Arc::clone(&client.name))
     }
 
-    /// The newest blocks of the spares that answer promptly.
-    pub async fn spare_heads(&self) -> Vec<SpareBlock> {
-        self.spare_blocks("latest").await
+    /// The newest blocks of the spares that answer promptly, and have `shared` in their chain.
+    pub async fn spare_heads(&self, shared: BlockRef) -> Vec<SpareBlock> {
+        self.spare_blocks("latest", shared).await
     }
 
-    /// The finalized blocks of the spares that answer promptly.
-    pub async fn spare_finalized(&self) -> Vec<SpareBlock> {
-        self.spare_blocks("finalized").await
+    /// The finalized blocks of the spares that answer promptly, and have `shared` in their chain.
+    pub async fn spare_finalized(&self, shared: BlockRef) -> Vec<SpareBlock> {
+        self.spare_blocks("finalized", shared).await
     }
 
-    async fn spare_blocks(&self, tag: &'static str) -> Vec<SpareBlock> {
+    async fn spare_blocks(&self, tag: &'static str, shared: BlockRef) -> Vec<SpareBlock> {
         let mut asked = Vec::new();
         for spare in self.spares().filter(|spare| !spare.is_resting()) {
-            asked.push(self.spare_block(spare, tag));
+            asked.push(self.spare_block(spare, tag, shared));
         }
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    async fn spare_block(&self, spare: &Fallback, tag: &'static str) -> Option<SpareBlock> {
+    async fn spare_block(&self, spare: &Fallback, tag: &'static str, shared: BlockRef) -> Option<SpareBlock> {
         let ask = async {
             let client = spare.client(self).await.ok()?;
+            client.header(shared.number).await.ok()?.filter(|theirs| theirs.hash == shared.hash)?;
             let header: Option<Header> =
                 client.call("eth_getBlockByNumber", rpc_params![tag, false]).await.ok()?;
             Some(SpareBlock { spare: Arc::clone(&client.name), header: header? })

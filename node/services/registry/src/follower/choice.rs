@@ -85,14 +85,15 @@ impl Follower {
         unix_seconds().saturating_sub(head.timestamp()) > self.timing.late_after.as_secs()
     }
 
-    /// Leaves a client whose head is late, if a spare has a newer one.
+    /// Leaves a client whose head is late, if a spare has built on it. One empty slot makes a head late, so
+    /// that must not hand the registry to another branch.
     pub(super) async fn compare_heads(&mut self, client: &Client, head: &Header) -> Result<()> {
         let pause = self.timing.poll.saturating_mul(COMPARE_EVERY);
         if !self.is_late(head) || self.compared_at.is_some_and(|at| at.elapsed() < pause) {
             return Ok(());
         }
         self.compared_at = Some(Instant::now());
-        for theirs in client.spare_heads().await {
+        for theirs in client.spare_heads(head.block()).await {
             // After empty slots, the next block reaches one client a moment before the other.
             let is_under_way = theirs.header.parent_hash == head.hash && !self.is_late(&theirs.header);
             if theirs.header.timestamp() > head.timestamp() && !is_under_way {

@@ -44,13 +44,14 @@ impl Follower {
     }
 }
 
-/// Says so if the client's finalized block is missing or old, and a spare has a newer one.
+/// Says so if the client's finalized block is missing or old, and a spare on our branch has a newer one.
 async fn outdone(client: &Client, cursor: BlockRef, finalized: Option<Finalized>) -> Option<String> {
     let block = finalized.map_or(0, |finalized| finalized.block);
     if finalized.is_some() && cursor.number.saturating_sub(block) <= USUAL_DEPTH {
         return None;
     }
-    let theirs = client.spare_finalized().await.into_iter().find(|theirs| theirs.header.number() > block)?;
+    let spares = client.spare_finalized(cursor).await;
+    let theirs = spares.into_iter().find(|theirs| theirs.header.number() > block)?;
     Some(format!(
         "it does not report block {} as finalized, while {} does",
         theirs.header.number(),

@@ -114,7 +114,8 @@ impl Registry {
         armer: Arc<dyn Armer>,
     ) -> Result<(Self, Follower), RegistryError> {
         execution::check_urls(&config.urls).map_err(RegistryError::Urls)?;
-        let clients = Clients::new(&config.urls, config.timing.request);
+        let clients =
+            Clients::new(&config.urls, config.timing.request).with_late_after(config.timing.late_after);
         let setup = KeeperSetup {
             dir: config.folder,
             rules: config.rules,

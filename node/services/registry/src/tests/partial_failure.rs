@@ -63,7 +63,7 @@ enum Phase {
     Reorg,
 }
 
-/// Operator 1's two clients, of one chain.
+/// Operator 1's two clients.
 struct Clients {
     backends: [Arc<Backend>; 2],
     servers: [Running; 2],
@@ -75,6 +75,15 @@ impl Clients {
         let chain = Arc::new(Mutex::new(short_chain(140)));
         let script = Script { receipts: true, ..Script::plain() };
         let backends = [0, 1].map(|seed| Backend::with(Arc::clone(&chain), script, seed));
+        Self::serve(backends, url).await
+    }
+
+    /// The spare has a chain of its own.
+    async fn apart(first: Chain, spare: Chain) -> Self {
+        Self::serve([first, spare].map(Backend::new), Running::http).await
+    }
+
+    async fn serve(backends: [Arc<Backend>; 2], url: fn(&Running) -> Url) -> Self {
         let servers = [Running::start(&backends[0]).await, Running::start(&backends[1]).await];
         let urls = servers.iter().map(url).collect();
         Self { backends, servers, urls }
@@ -259,6 +268,41 @@ async fn an_ill_spare_does_not_keep_a_slow_client_from_its_work() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_spare_that_stands_still_or_refuses_does_not_overtake_a_slow_client() {
+    let request = Duration::from_secs(10);
+    let slow = Fault::Ill(Illness { questions: &[Logs], symptom: Symptom::Delay(request / 4) });
+    let mut old = short_chain(10);
+    old.shift(-1000);
+    let standing = Clients::apart(short_chain(10), old).await;
+    let refusing = Clients::new(Running::http).await;
+    refusing.backends[1].script().illness = Some(Illness { questions: &[Logs], symptom: Symptom::Error });
+    for clients in [refusing, standing] {
+        clients.afflict_first(slow);
+        let watched = Watched::start(&clients, Timing { request, ..defaults() });
+        let status = watched.node.until(|status| status.digest.is_some()).await;
+        assert!(status.failures.is_empty(), "{status:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spare_on_another_branch_wins_neither_by_its_head_nor_by_its_finality() {
+    let mut sparse = short_chain(140);
+    sparse.shift(-1000);
+    let mut other = short_chain(140);
+    other.fork(20);
+    other.mine_empty(40);
+    let clients = Clients::apart(sparse, other).await;
+    clients.afflict_first(Fault::FinalityStands);
+    let mut watched = Watched::start(&clients, defaults());
+    // Finality is published after both comparisons.
+    let has_finality =
+        |activity: &Option<Activity>| activity.as_ref().is_some_and(|one| one.finalized.is_some());
+    timeout(MAX_WAIT, watched.activity.wait_for(has_finality)).await.unwrap().unwrap();
+    let status = watched.node.registry.status();
+    assert!(status.failures.is_empty(), "{status:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_client_that_stands_on_the_old_branch_does_not_hold_up_a_deep_reorg() {
     let old = || {
         let mut chain = short_chain(10);
@@ -269,8 +313,8 @@ async fn a_client_that_stands_on_the_old_branch_does_not_hold_up_a_deep_reorg() 
     let sound = old();
     let servers = [Running::start(&standing).await, Running::start(&sound).await];
     let dir = tempfile::tempdir().unwrap();
-    let timing =
-        Timing { request: Duration::from_secs(2), stale_after: Duration::from_secs(2), ..defaults() };
+    let soon = Duration::from_secs(2);
+    let timing = Timing { request: soon, stale_after: soon, leave_after: soon / 4, ..defaults() };
     let node = Node::start_as(dir.path(), servers.iter().map(Running::http).collect(), timing, |same| same);
     node.until(|status| status.digest.is_some()).await;
     sound.change(|chain| {
