@@ -43,7 +43,10 @@ pub fn budgets() -> Budgets {
 const HEADER_MS: u64 = 5;
 
 fn belief_until(call: Call, horizon: Slot) -> Belief {
-    world::with(|world| Belief::new(world.reports(call), &world.here().branches, 1, SLOTS_PER_EPOCH, horizon))
+    // Outside the world's borrow, since the defect `split-inferred` looks at it.
+    let reports = world::with(|world| world.reports(call));
+    let branches = world::with(|world| world.here().branches.clone());
+    Belief::new(reports, &branches, 1, SLOTS_PER_EPOCH, horizon)
 }
 
 fn belief(call: Call) -> Belief {
