@@ -130,13 +130,19 @@ impl Vault {
         (row.closed < from).then_some(from)
     }
 
-    /// Returns `true` if it is worth storing that the validator's committee signed in `quorum`: that closes
-    /// its watch, or none is open and no recent epoch is stored. Does no I/O.
+    /// Returns the last stored epoch in which the validator's committee was heard, or epoch 0. Does no I/O.
+    #[must_use]
+    pub fn last_heard(&self, validator: &PublicKeyBytes) -> Epoch {
+        self.watches.lock().get(validator).map_or(Epoch(0), |row| row.closed)
+    }
+
+    /// Returns `true` if it is worth storing that the validator's committee signed in `quorum`. In a watch
+    /// every epoch is, or a restart would take the committee for a second signer. Does no I/O.
     #[must_use]
     pub fn is_quorum_news(&self, validator: &PublicKeyBytes, owner: Address, quorum: Epoch) -> bool {
-        let closed = self.watches.lock().get(validator).map_or(Epoch(0), |row| row.closed);
-        let due = if closed == Epoch(0) { Epoch(1) } else { closed.saturating_add(HEARD_EPOCHS) };
-        quorum >= self.watched_from(validator, owner).unwrap_or(due)
+        let heard = self.last_heard(validator);
+        let is_urgent = heard == Epoch(0) || self.watched_from(validator, owner).is_some();
+        quorum >= heard.saturating_add(if is_urgent { 1 } else { HEARD_EPOCHS })
     }
 
     /// Opens a watch on each validator, which may sign from the given epoch at the earliest. Every machine of

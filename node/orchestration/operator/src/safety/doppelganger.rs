@@ -6,8 +6,8 @@
 //!
 //! * *Heard*: a quorum of the committee signed after the share's wait. That ends the watch.
 //! * *Silent*: nobody else signed in two recent epochs in a row, the later of which is not before the last of
-//!   the wait, nor since. An epoch that nothing is known about is not silent. One epoch is enough after a
-//!   signer that is known to have stopped.
+//!   the wait, nor since. An epoch that nothing is known about is not silent. One epoch is enough after
+//!   former operators, who are known to stop.
 //!
 //! Meanwhile the node takes part in its committee's duties without signing, so it hears the committee, and
 //! does not take it for a second signer.
@@ -50,6 +50,8 @@ pub(crate) struct Candidate {
     pub former_until: Epoch,
     /// The last epoch in which the vault knows it to have been live.
     pub stored_live: Epoch,
+    /// The last epoch in which the vault knows its committee to have signed.
+    pub stored_quorum: Epoch,
 }
 
 /// What is known of who signs for one validator.
@@ -62,8 +64,6 @@ struct Record {
     /// The epoch in which this node first met it, if its wait was over by then: until then its committee may
     /// have signed unheard.
     met_in: Epoch,
-    /// The last epoch of a signer that is known to have stopped.
-    stopped_in: Epoch,
     /// The last epoch in which it was live.
     live: Epoch,
     /// The recent epochs in which it was not.
@@ -114,7 +114,8 @@ impl Record {
     fn may_sign(&self, from: Epoch, now: Epoch) -> bool {
         let ends_silence = |epoch: Epoch| {
             let before = epoch.saturating_sub(1);
-            self.is_silent_since(epoch) && (self.is_silent_since(before) || before <= self.stopped_in)
+            let follows_move = before <= self.candidate.former_until;
+            self.is_silent_since(epoch) && (self.is_silent_since(before) || follows_move)
         };
         now >= from && recent_epochs(now).filter(|epoch| epoch.next() >= from).any(ends_silence)
     }
@@ -206,7 +207,7 @@ impl Doppelganger {
             }
             record.candidate = candidate;
             record.live = record.live.max(candidate.stored_live);
-            record.stopped_in = record.stopped_in.max(candidate.former_until);
+            record.quorum = record.quorum.max(candidate.stored_quorum);
             // Later ones come from a clock that was ahead.
             record.not_live.retain(|epoch| *epoch <= now && is_kept(*epoch));
             record.start_wait = record.start_wait.filter(|from| !record.may_sign(*from, now));
@@ -244,26 +245,6 @@ impl Doppelganger {
                 record.live = record.live.max(epoch);
             } else if is_over {
                 record.not_live.insert(epoch);
-            }
-        }
-        if is_over && !answers.is_empty() {
-            self.find_stopped_clients(epoch.saturating_sub(1));
-        }
-    }
-
-    /// A committee that changes its clients all at once was live until this node met it, and then falls
-    /// silent. Several validators of an owner that were last live in the same `epoch`, and none later, did
-    /// not miss an attestation by chance.
-    fn find_stopped_clients(&mut self, epoch: Epoch) {
-        let mut last_live: BTreeMap<Address, Vec<Epoch>> = BTreeMap::new();
-        for record in self.records.values() {
-            let live = record.second_signer().filter(|live| *live >= epoch);
-            last_live.entry(record.candidate.owner).or_default().extend(live);
-        }
-        last_live.retain(|_, all| all.len() > 1 && all.iter().all(|live| *live == epoch));
-        for record in self.records.values_mut() {
-            if epoch <= record.met_in && last_live.contains_key(&record.candidate.owner) {
-                record.stopped_in = record.stopped_in.max(epoch);
             }
         }
     }

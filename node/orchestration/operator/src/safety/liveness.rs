@@ -127,6 +127,7 @@ impl LivenessWatch {
                 // Operators that have not seen the removal sign to the end of the next epoch.
                 former_until: removals(&own.public_key).map_or(Epoch(0), Epoch::next),
                 stored_live: self.vault.last_seen_live(&own.public_key).unwrap_or_default(),
+                stored_quorum: self.vault.last_heard(&own.public_key),
             });
         }
         candidates

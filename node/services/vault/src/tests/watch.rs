@@ -107,7 +107,7 @@ fn the_last_sighting_outlasts_a_restart() {
 }
 
 #[test]
-fn a_quorum_is_stored_to_close_a_watch_and_otherwise_now_and_then() {
+fn every_quorum_in_a_watch_is_stored_and_others_now_and_then() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     let first_news = || (0..100).find(|epoch| vault.is_quorum_news(&WATCHED, OWNER, Epoch(*epoch)));
@@ -115,5 +115,5 @@ fn a_quorum_is_stored_to_close_a_watch_and_otherwise_now_and_then() {
     vault.close_watches(&[(WATCHED, Epoch(10))]).unwrap();
     assert_eq!(first_news(), Some(26));
     vault.open_watches(&[(WATCHED, Epoch(12))]).unwrap();
-    assert_eq!(first_news(), Some(12));
+    assert_eq!((first_news(), vault.last_heard(&WATCHED)), (Some(11), Epoch(10)));
 }

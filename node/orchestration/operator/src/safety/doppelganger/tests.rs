@@ -14,6 +14,7 @@ const RUNNING: Candidate = Candidate {
     watched_from: None,
     former_until: Epoch(0),
     stored_live: Epoch(0),
+    stored_quorum: Epoch(0),
 };
 const NEW: Candidate = Candidate { watched_from: FROM, ..RUNNING };
 /// Registered long before this node's first start, in epoch 10.
@@ -68,54 +69,31 @@ fn the_age_of_a_registration_frees_nobody() {
     }
 }
 
-/// The first epoch in which `first` signs, if it is live until epoch 10 and `second` until `last_live`.
-fn first_signature_beside(first: Candidate, second: Candidate, last_live: u64) -> Option<u64> {
-    let mut rule = watching(&[first, second]);
-    (10..30).find(|now| {
-        let epoch = now - 1;
-        rule.record_answers(Epoch(epoch), &[(A, epoch <= 10), (B, epoch <= last_live)], true);
-        rule.may_sign(A, first.watched_from, Epoch(*now))
-    })
-}
-
+/// One outage of a forgotten client silences all its validators.
 #[test]
-fn one_silent_epoch_is_enough_if_an_owners_validators_stop_together_at_the_first_start() {
-    let sibling = Candidate { index: B, ..OLD };
-    assert_eq!(first_signature_beside(OLD, sibling, 10), Some(12));
-    assert_eq!(first_signature_beside(OLD, sibling, 9), Some(13), "it may have missed an attestation");
-    assert_eq!(first_signature_beside(OLD, sibling, 11), Some(13), "their client still runs");
-    let stranger = Candidate { owner: Address::repeat_byte(1), ..sibling };
-    assert_eq!(first_signature_beside(OLD, stranger, 10), Some(13));
-    let seen_before = Candidate { stored_live: Epoch(9), ..OLD };
-    assert_eq!(first_signature_beside(seen_before, sibling, 10), Some(13), "a restart excuses nothing");
-    assert_eq!(first_signature_beside(NEW, sibling, 10), Some(13), "its committee had not begun");
-}
-
-#[test]
-fn validators_that_stop_together_later_need_two_silent_epochs() {
+fn validators_that_stop_together_at_the_first_start_need_two_silent_epochs() {
     let mut rule = watching(&[OLD, Candidate { index: B, ..OLD }]);
-    rule.record_answers(Epoch(11), &[(A, true), (B, true)], true);
-    rule.record_answers(Epoch(12), &[(A, false), (B, false)], true);
-    assert!(!rule.may_sign(A, OLD.watched_from, Epoch(13)));
-}
-
-#[test]
-fn nobody_has_stopped_before_the_next_epoch_is_over_and_told_of() {
-    let mut rule = watching(&[OLD, Candidate { index: B, ..OLD }]);
-    rule.record_answers(Epoch(10), &[(A, true), (B, true)], true);
-    rule.record_answers(Epoch(11), &[(A, false), (B, false)], false);
-    rule.record_answers(Epoch(11), &[], true);
-    rule.record_answers(Epoch(11), &[(A, false), (B, true)], true);
-    assert!(!rule.may_sign(A, OLD.watched_from, Epoch(12)));
+    let signs = [10, 11, 12].map(|epoch| {
+        rule.record_answers(Epoch(epoch), &[(A, epoch == 10), (B, epoch == 10)], true);
+        rule.may_sign(A, OLD.watched_from, Epoch(epoch + 1))
+    });
+    assert_eq!(signs, [false, false, true]);
 }
 
 #[test]
 fn the_node_is_starting_until_it_could_hear_the_committees_of_live_validators() {
     let pending = Candidate { activation: Epoch(11), ..OLD };
     let at_once = Candidate { activation: Epoch(10), watched_from: Some(Epoch(10)), ..OLD };
-    for (candidate, is_live, starting) in
-        [(OLD, true, [1, 0]), (at_once, true, [1, 0]), (OLD, false, [0, 0]), (pending, true, [0, 0])]
-    {
+    let waiting = Candidate { watched_from: Some(Epoch(11)), ..OLD };
+    let restarted = Candidate { stored_live: Epoch(9), ..OLD };
+    for (candidate, is_live, starting) in [
+        (OLD, true, [1, 0]),
+        (at_once, true, [1, 0]),
+        (OLD, false, [0, 0]),
+        (pending, true, [0, 0]),
+        (waiting, true, [0, 0]),
+        (restarted, true, [0, 0]),
+    ] {
         let mut rule = watching(&[candidate]);
         tell(&mut rule, 11, is_live);
         assert_eq!([11, 12].map(|now| rule.status(Epoch(now)).unwrap().after_start), starting);
@@ -326,7 +304,7 @@ fn with_the_setting_every_start_is_checked() {
     }
     let status = started(&[OLD, Candidate { index: B, ..NEW }]).status(Epoch(10)).unwrap();
     assert_eq!((status.watched, status.after_start), (1, 1), "a new share has its own wait");
-    assert_eq!(started(&[OLD]).records[&A].met_in, Epoch(0), "two silent epochs, always");
+    assert_eq!(started(&[OLD]).records[&A].met_in, Epoch(0), "the check of the start says when it is ready");
 }
 
 #[test]

@@ -130,6 +130,17 @@ async fn a_signature_from_before_the_restart_is_no_second_signer() {
 }
 
 #[tokio::test]
+async fn a_committee_that_was_heard_in_the_wait_is_no_second_signer_after_a_restart() {
+    let mut world = World::new(Some(4)).await;
+    world.say_live(true);
+    world.watch.doppelganger.lock().record_quorum(OWN, Epoch(3));
+    world.watch.look(Slot(100), true).await;
+    world.watch.doppelganger = DoppelgangerHandle::default();
+    world.watch.look(Slot(101), true).await;
+    assert_eq!([3, 4].map(|epoch| world.may_sign(epoch)), [false, true]);
+}
+
+#[tokio::test]
 async fn live_says_nothing_of_a_member_of_the_sync_committee() {
     let world = World::new(Some(3)).await;
     let duty = beacon::SyncDuty { public_key: world.key, validator_index: OWN, seats: vec![0] };
