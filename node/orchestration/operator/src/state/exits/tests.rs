@@ -9,8 +9,8 @@ use types::rules::ChainRules;
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::share_loader::{JustifiedEpoch, ShareLoader};
 use crate::safety::clock_check::BeaconTimes;
+use crate::safety::share_loader::{JustifiedEpoch, ShareLoader};
 
 /// A local chain that is a thousand slots of three seconds old.
 fn clock() -> Arc<SlotClock> {
