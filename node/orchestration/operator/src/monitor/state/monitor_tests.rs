@@ -15,7 +15,6 @@ use types::{Address, Epoch, ValidatorIndex};
 use super::*;
 use crate::clock::unix_millis;
 use crate::monitor::tests::watches::{COMMITTEE, directory};
-use crate::safety::clock_check::BeaconTimes;
 use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::tests::log::Log;
 use crate::state::condition::ConditionCause;
@@ -62,8 +61,6 @@ pub(crate) async fn monitors(behind: u8) -> (SlotMonitors, FakeNode, watch::Send
 #[tokio::test]
 async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let (monitors, _node, _registry) = monitors(3).await;
-    let evidence = BeaconTimes::from_status(&monitors.beacon.status());
-    assert_eq!((evidence.newest_block, evidence.clocks.len()), (Some(Slot(97)), 1));
     let state = Arc::clone(&monitors.state);
     assert_eq!(monitors.run().now_or_never(), None);
     assert!(state.clock_state().exceeds_gossip_disparity());

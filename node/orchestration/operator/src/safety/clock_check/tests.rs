@@ -140,3 +140,11 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
     assert_eq!(slot([(1_199, synced), (1_200, synced)]), Ok(1_200), "it is our clock that is wrong");
     assert_eq!(slot([(500, syncing), (1_000, lost)]), Ok(1_000), "the last word of the only synced one");
 }
+
+#[tokio::test]
+async fn the_head_and_the_clock_of_a_beacon_node_are_taken_from_its_status() {
+    let (monitors, _node, _registry) = crate::monitor::state::monitor_tests::monitors(3).await;
+    let times = BeaconTimes::from_status(&monitors.beacon.status());
+    assert_eq!(times.newest_block, Some(Slot(97)));
+    assert_eq!(times.clocks.len(), 1);
+}

@@ -90,6 +90,17 @@ fn a_share_waits_for_the_epoch_after_the_block_that_gave_it() {
 }
 
 #[test]
+fn a_doubt_about_the_clock_is_a_warning_only_if_a_share_waits_for_it() {
+    let world = World::new();
+    let log = Log::start();
+    world.head.store(world.clock.slot().get() - 600, Ordering::Relaxed);
+    world.armer.arm(Vec::new(), Arming::Anew).unwrap();
+    assert_eq!(log.count("shares are waiting to be activated"), 0);
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
+    assert_eq!(log.count("shares are waiting to be activated"), 1);
+}
+
+#[test]
 fn nothing_is_armed_by_a_clock_that_contradicts_the_chain() {
     let world = World::new();
     let (now, network) = (world.clock.slot(), &world.clock.rules().network);
