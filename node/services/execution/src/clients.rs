@@ -102,6 +102,16 @@ impl Fallback {
         *self.connected.lock() = None;
     }
 
+    /// Forgets its failures.
+    pub(crate) fn worked(&self) {
+        *self.failures.lock() = Failures::default();
+    }
+
+    /// Whether it is a spare that keeps failing, and so is of no more use than one that is unreachable.
+    pub(crate) fn counts_as_down(&self) -> bool {
+        !self.is_for_history && self.failures.lock().are_repeated()
+    }
+
     /// The time after which a request is overdue.
     pub(crate) fn max_wait(&self) -> Duration {
         self.timeout / MAX_WAIT_DIVISOR

@@ -23,6 +23,11 @@ impl Failures {
         self.last
     }
 
+    /// Whether a second try has failed too.
+    pub(crate) const fn are_repeated(self) -> bool {
+        self.count > 1
+    }
+
     /// What is left of the client's rest.
     pub(crate) fn rest_left(self, max_wait: Duration) -> Duration {
         self.last.map_or(Duration::ZERO, |last| self.rest(max_wait).saturating_sub(last.elapsed()))

@@ -3,6 +3,9 @@
 //!
 //! Only the active client defines the chain. Blocks from another client must link up with it, and end before
 //! its oldest block.
+//!
+//! A spare that is unreachable, or fails again, is taken to lack the blocks. Waiting for it would keep the
+//! caller from its other way to them, a checkpoint.
 
 use std::ops::RangeInclusive;
 use std::sync::atomic::Ordering::Relaxed;
@@ -66,8 +69,11 @@ pub(super) async fn read(
             },
         };
         match answer {
-            Ok(_) | Err(ReadError::Reorganised) => return answer,
-            Err(error) => outcome = fallback_error(other, block, &error).into(),
+            Ok(_) | Err(ReadError::Reorganised) => {
+                other.worked();
+                return answer;
+            }
+            Err(error) => outcome = fallback_error(other, block, &error).map_or(outcome, ReadError::from),
         }
     }
     Err(outcome)
@@ -151,7 +157,7 @@ pub async fn can_read(client: &Client, number: u64, head: &Header) -> Result<boo
 /// Fetches the header of block `number` from the first client that has it; `None` beyond `head`.
 ///
 /// # Errors
-/// The active client or a history client fails.
+/// The active client or a history client fails, or a spare for the first time.
 pub async fn old_header(client: &Client, number: u64, head: &Header) -> Result<Option<Header>, CallError> {
     if head.number().saturating_sub(number) < pruning::RECENT {
         return if number > head.number() {
@@ -194,15 +200,21 @@ async fn header_from_any_client(
             Err(error) => Err(error),
             Ok(source) => header_if_kept(&source, block, head).await,
         };
-        if !matches!(answer, Ok(None)) {
-            outcome = answer.map_err(|error| fallback_error(other, block, &error.into()));
-        }
+        outcome = match answer {
+            Ok(None) => outcome,
+            Ok(header) => Ok(header),
+            Err(error) => fallback_error(other, block, &error.into()).map_or(outcome, Err),
+        };
     }
     outcome
 }
 
-/// Disconnects a failed fallback; returns the error.
-fn fallback_error(other: &Fallback, block: u64, error: &ReadError) -> CallError {
+/// Disconnects a failed fallback; returns the error, unless that client now counts as down.
+fn fallback_error(other: &Fallback, block: u64, error: &ReadError) -> Option<CallError> {
     other.failed();
-    CallError::Lost(format!("it lacks block {block}, and {} failed to return it: {error}", other.name()))
+    if other.counts_as_down() {
+        return None;
+    }
+    let name = other.name();
+    Some(CallError::Lost(format!("it lacks block {block}, and {name} failed to return it: {error}")))
 }

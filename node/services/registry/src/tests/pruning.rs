@@ -2,7 +2,9 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use execution::{Clients, ContractLogs, LogsError, reading};
+use execution::reading::ReadError;
+use execution::{Clients, ContractLogs, LogsError, Query, reading};
+use test_support::execution::illness::{Illness, Question, Symptom};
 use test_support::execution::pruning::Pruning;
 use url::Url;
 
@@ -202,4 +204,32 @@ async fn commands_read_past_a_pruned_client_or_not_at_all() {
         let found = logs.with_history(&[history.http()]).of_owner(owner(1), drop).await.unwrap();
         assert_eq!(found.logs.iter().map(|log| log.block.number).collect::<Vec<_>>(), [2, LOST]);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_spare_counts_as_down_from_its_second_failure_in_a_row() {
+    let (backend, server, _) = served(chain()).await;
+    prune(&backend, Pruning::Besu);
+    let (whole, spare, _) = served(chain()).await;
+    let urls = [server.http(), spare.http()];
+    let client = Clients::new(&urls, timing().request).connect(0).await.unwrap();
+    let head = client.head().await.unwrap();
+    let query = Query::all(contract());
+    let read = async || reading::read(&client, &query, None, 1..=LOST, &head).await;
+    let illness = Some(Illness { questions: &[Question::Header], symptom: Symptom::Garbage });
+
+    for _ in 0..2 {
+        whole.script().illness = None;
+        read().await.unwrap();
+        whole.script().illness = illness;
+        let failed = read().await;
+        assert!(matches!(failed, Err(ReadError::Call(_))), "{failed:?}");
+    }
+    let failed = read().await;
+    assert!(matches!(failed, Err(ReadError::Pruned(1))), "{failed:?}");
+    assert!(reading::old_header(&client, 1, &head).await.unwrap().is_none());
+
+    let mut logs = ContractLogs::new(&urls, rules(), timing().request).unwrap();
+    let refused = logs.of_owner(owner(1), drop).await;
+    assert!(matches!(refused, Err(LogsError::Pruned { .. })), "{refused:?}");
 }
