@@ -51,6 +51,10 @@ use crate::keeper::{Keeper, KeeperError, KeeperSetup, Range, Report};
 use crate::state::set::{ExitRequest, RecipientChange, ValidatorSet};
 use crate::storage::activity::Activity;
 
+/// Blocks by which the chain may grow before a read takes a newer target. An epoch: a registry that is
+/// further behind is too old to sign with.
+const MAX_TARGET_LAG: u64 = 32;
+
 /// A result whose error is a [`FollowError`], unless another is named.
 type Result<T, E = FollowError> = std::result::Result<T, E>;
 
@@ -297,6 +301,7 @@ impl Follower {
 
     /// Reads and applies all blocks up to the target; returns whether the client has stalled.
     async fn advance(&mut self, client: &Client) -> Result<bool> {
+        let mut kept_target = None;
         loop {
             if self.clients.are_outdated() {
                 return Err(FollowError::SwitchClient);
@@ -316,9 +321,11 @@ impl Follower {
                 }
                 return self.handle_lagging_client(client, head.number(), cursor.number);
             }
-            let Some(target) = head.number().checked_sub(self.setup.rules.follow_distance) else {
+            let Some(newest) = head.number().checked_sub(self.setup.rules.follow_distance) else {
                 return self.publish_at_target(client, &head, head.timestamp()).await;
             };
+            let target = kept_target.filter(|kept| keeps_target(*kept, newest)).unwrap_or(newest);
+            kept_target = Some(target);
             let next = match self.cursor() {
                 None => self.setup.rules.deploy_block,
                 Some(cursor) if cursor.number >= target => {
@@ -609,6 +616,12 @@ impl Follower {
             changed
         });
     }
+}
+
+/// Whether a read that aims at block `kept` finishes before it turns to `newest`. A target that moved with
+/// every block would never be reached through a client that needs more than a slot for a round of requests.
+fn keeps_target(kept: u64, newest: u64) -> bool {
+    newest.checked_sub(kept).is_some_and(|lag| lag <= MAX_TARGET_LAG)
 }
 
 /// Verifies signatures on threads; `None` on a panic.

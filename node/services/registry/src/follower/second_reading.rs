@@ -239,8 +239,8 @@ impl Resync {
             self.make_plan(&client, whole_last.max(left)).await?;
         }
         let before = (self.has_hole(), self.narrow_until());
+        let mut head = client.head().await?;
         loop {
-            let head = client.head().await?;
             let last = head.number().saturating_sub(left).max(self.narrow_until().unwrap_or_default());
             if !Box::pin(self.step(&client, last, &head)).await? {
                 return Ok(true);
@@ -248,6 +248,10 @@ impl Resync {
             progress(self);
             if (self.has_hole(), self.narrow_until()) != before {
                 return Ok(false);
+            }
+            let newest = client.head().await?;
+            if !super::keeps_target(head.number(), newest.number()) {
+                head = newest;
             }
         }
     }

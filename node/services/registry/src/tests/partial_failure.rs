@@ -1,5 +1,6 @@
 //! Beside a healthy spare, an execution client that fails in part costs no more than one that is down.
 
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, stream};
@@ -12,9 +13,11 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::following::{Node, short_chain, timing};
+use super::reorganising::Empty;
 use super::*;
+use crate::UnprovenShares;
 use crate::follower::handle::Timing;
-use crate::follower::status::RegistryStatus;
+use crate::follower::status::{Completeness, RegistryStatus};
 use crate::storage::activity::Activity;
 
 const DISTANCE: u64 = 8;
@@ -99,6 +102,14 @@ impl Clients {
             Fault::Ill(illness) => self.backends[0].script().illness = Some(illness),
             Fault::Lags(blocks) => self.backends[0].script().hidden = blocks,
             Fault::FinalityStands => self.backends[0].script().unfinalized = u64::MAX,
+        }
+    }
+
+    /// Mines a block after each pause, for ever.
+    async fn mine_every(&self, pause: Duration) -> ! {
+        loop {
+            tokio::time::sleep(pause).await;
+            self.change(|chain| chain.mine(&[]));
         }
     }
 
@@ -265,6 +276,82 @@ async fn an_ill_spare_does_not_keep_a_slow_client_from_its_work() {
     clients.backends[1].script().illness = Some(Illness { questions: &[Receipts], symptom: Symptom::HANG });
     clients.change(go_on);
     Watched::start(&clients, Timing { request, ..defaults() }).fresh(&clients).await;
+}
+
+/// Runs `work` on a node whose first client is never overdue, and yet takes several blocks to give its head.
+async fn with_a_client_slower_than_the_chain(count: usize, work: impl AsyncFnOnce(&Clients, &Node)) {
+    const SLOT: Duration = Duration::from_millis(300);
+    let mut clients = Clients::new(Running::http).await;
+    clients.urls.truncate(count);
+    clients.afflict_first(Fault::Ill(Illness { questions: &[Head], symptom: Symptom::Delay(3 * SLOT) }));
+    let watched = Watched::start(&clients, defaults());
+    tokio::select! {
+        done = timeout(MAX_WAIT, work(&clients, &watched.node)) => done.unwrap(),
+        never = clients.mine_every(SLOT) => never,
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_client_slower_than_the_chain_gives_is_published_with_or_without_a_spare() {
+    for count in [1, 2] {
+        with_a_client_slower_than_the_chain(count, async |clients, node| {
+            let before = node.until(|status| status.block_time.is_some()).await;
+            clients.change(|chain| chain.mine(&[registration(owner(1), 1, &FOUR, 51)]));
+            node.registry.sets().wait_for(|set| set.validator(&key(51)).is_some()).await.unwrap();
+            let status = node.until(|status| status.block_time > before.block_time).await;
+            let time = clients.backends[0].chain().time(status.block.unwrap().number);
+            assert_eq!(status.block_time, Some(time), "the registry is as old as its last block");
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_audit_ends_with_a_client_slower_than_the_chain() {
+    with_a_client_slower_than_the_chain(1, async |_, node| {
+        let has_ended = |known: &Completeness| known.proven.is_some() && known.audit.is_none();
+        node.registry.completeness().wait_for(has_ended).await.unwrap();
+    })
+    .await;
+}
+
+/// Whether a node asks for a checkpoint after a stop, if its first client has pruned the blocks since then.
+async fn asks_for_a_checkpoint_beside(spare: Illness) -> bool {
+    let clients = Clients::new(Running::http).await;
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start(dir.path(), 1, clients.urls.clone(), &Spy::new());
+    node.at_head(&clients.backends[0]).await;
+    node.kill().await;
+    clients.change(|chain| {
+        go_on(chain);
+        chain.mine_empty(200);
+    });
+    clients.backends[0].script().keeps = Some(100);
+    clients.backends[1].script().illness = Some(spare);
+    let source = Arc::new(Empty::default());
+    let timing = Timing { request: Duration::from_secs(5), ..timing() };
+    let node = Node::start_as(dir.path(), clients.urls.clone(), timing, |follower| {
+        follower.with_checkpoints(Arc::<Empty>::clone(&source), UnprovenShares::Hold)
+    });
+    let asked = async {
+        while source.0.load(SeqCst) == 0 {
+            tokio::time::sleep(timing.backoff_most).await;
+        }
+    };
+    let is_asked = timeout(MAX_WAIT, asked).await.is_ok();
+    node.kill().await;
+    is_asked
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_ill_spare_does_not_keep_a_pruned_client_from_a_checkpoint() {
+    let questions: [&[Question]; 3] = [Question::ALL, &[Header], &[Logs, Receipts]];
+    let symptoms = [Symptom::Error, Symptom::HANG, Symptom::Null, Symptom::Garbage];
+    let illnesses = questions.map(|questions| symptoms.map(|symptom| Illness { questions, symptom }));
+    let row = async |spare| (!asks_for_a_checkpoint_beside(spare).await).then_some(spare);
+    let outcomes = futures::future::join_all(illnesses.into_iter().flatten().map(row)).await;
+    let blocking: Vec<_> = outcomes.into_iter().flatten().collect();
+    assert!(blocking.is_empty(), "{blocking:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -183,7 +183,7 @@ async fn a_client_that_knows_none_of_our_blocks_is_left_for_one_that_does() {
 
 /// A source without checkpoints, and how often it was asked.
 #[derive(Default)]
-struct Empty(AtomicU32);
+pub(super) struct Empty(pub AtomicU32);
 
 impl crate::CheckpointSource for Empty {
     fn fetch<'a>(
