@@ -153,6 +153,11 @@ impl SlotClock {
     }
 }
 
+/// Returns the slot of an execution block's timestamp in Unix seconds, or slot 0 before genesis.
+pub(crate) fn slot_of_block(rules: &ChainRules, timestamp: u64) -> Slot {
+    rules.slot_at(timestamp.saturating_mul(1_000)).unwrap_or(Slot(0))
+}
+
 /// Number of slots between the block of an SSV contract event and the exit or registration duty that it
 /// triggers. The value is the same as in the Go SSV node
 /// (`operator/duties/{voluntary_exit,validator_registration}.go`).
@@ -161,5 +166,5 @@ const SLOTS_TO_POSTPONE: u64 = 4;
 /// Returns the slot of the exit or registration duty that an SSV contract event triggers. `timestamp` is that
 /// of the event's block, in Unix seconds.
 pub(crate) fn duty_slot_of_event(rules: &ChainRules, timestamp: u64) -> Slot {
-    rules.slot_at(timestamp.saturating_mul(1_000)).unwrap_or(Slot(0)).saturating_add(SLOTS_TO_POSTPONE)
+    slot_of_block(rules, timestamp).saturating_add(SLOTS_TO_POSTPONE)
 }

@@ -196,16 +196,15 @@ impl Overview {
         // registering a validator, since fetching the status takes time.
         let lacks_statuses = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         let observation = self.doppelganger.lock().status(epoch);
+        let since_search = detector.and_then(|detector| detector.time_since_first_search());
         let reconnect_time = Duration::from_millis(self.clock.slot_millis().saturating_mul(RECONNECT_SLOTS));
         Status {
             known_validators: directory.validator_count(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
-            has_worked: detector.is_some_and(|detector| detector.has_finished_search()),
-            has_just_searched: detector
-                .and_then(|detector| detector.time_since_first_search())
-                .is_some_and(|time| time < reconnect_time),
+            has_worked: since_search.is_some(),
+            has_just_searched: since_search.is_some_and(|time| time < reconnect_time),
             was_just_idle: monitors
                 .committees
                 .last_idle_slot()

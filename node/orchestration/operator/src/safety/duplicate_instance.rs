@@ -207,12 +207,7 @@ impl DuplicateDetector {
         self.stage.send_replace(stage);
     }
 
-    /// Returns `true` if a search for a duplicate instance has finished since this process started.
-    pub(crate) fn has_finished_search(&self) -> bool {
-        self.first_search_end.get().is_some()
-    }
-
-    /// Returns how long ago the first search for a duplicate instance finished.
+    /// Returns how long ago the first search for a duplicate instance finished, if it has.
     pub(crate) fn time_since_first_search(&self) -> Option<Duration> {
         self.first_search_end.get().map(Instant::elapsed)
     }

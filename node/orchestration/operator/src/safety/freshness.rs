@@ -27,7 +27,7 @@ use registry::{Problem, RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{Address, PublicKeyBytes, Slot};
 
-use crate::clock::SlotClock;
+use crate::clock::{SlotClock, slot_of_block};
 use crate::safety::handover::HandoverTracker;
 use crate::state::fee_recipients::ProposalRecipients;
 
@@ -69,14 +69,6 @@ impl RegistryFreshness {
     #[must_use]
     pub fn with_head_slot_source(self, source: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
         Self { head_slot_source: Arc::new(source), ..self }
-    }
-
-    /// Returns `true` if our copy of the registry is fresh enough for all our validators to sign attestations
-    /// and blocks in `slot`.
-    #[must_use]
-    pub fn is_fresh_at(&self, slot: Slot) -> bool {
-        let status = self.registry_status.borrow();
-        self.freshness_window(&status, |tip| tip.leaving.is_empty()).is_fresh_at(slot)
     }
 
     /// Returns `true` if our copy of the registry is fresh enough to sign this validator's attestation or
@@ -169,7 +161,7 @@ impl RegistryFreshness {
     fn fresh_until_secs(&self, time: u64) -> u64 {
         let network = &self.clock.rules().network;
         let limit = self.limit.as_secs();
-        let settled = self.slot_at(time).saturating_sub(network.follow_distance);
+        let settled = slot_of_block(self.clock.rules(), time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
         // A registry age limit above one epoch extends the deadline by the excess. With that setting, the
         // administrator accepts that we may still sign when a moved validator's new committee starts.
@@ -202,15 +194,10 @@ impl RegistryFreshness {
             return Awaited::Tip;
         }
         match (self.head_slot_source)() {
-            Some(head_slot) if head_slot > self.slot_at(read) => Awaited::StalledClient,
+            Some(head_slot) if head_slot > slot_of_block(self.clock.rules(), read) => Awaited::StalledClient,
             Some(_) => Awaited::Block,
             None => Awaited::BlockOrClient,
         }
-    }
-
-    /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
-    fn slot_at(&self, time: u64) -> Slot {
-        self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }
 
     /// Converts a number of slots to seconds, rounding up.
@@ -263,6 +250,8 @@ pub(crate) mod tests {
 
     use types::ChainRules;
 
+    const VALIDATOR: PublicKeyBytes = PublicKeyBytes([1; 48]);
+
     /// Returns a [`RegistryFreshness`] whose registry was read up to the given time, and a sender to change
     /// the registry's status.
     pub(crate) fn registry_synced_to(
@@ -284,7 +273,8 @@ pub(crate) mod tests {
             // The registry stops one block short of the block that removes the validator.
             let read = clock.slot_start_ms(Slot(removed - 1)) / 1_000;
             let (_registry, freshness) = registry_synced_to(&rules, Some(read));
-            let signed = (removed..removed + 3 * per_epoch).filter(|slot| freshness.is_fresh_at(Slot(*slot)));
+            let signed = (removed..removed + 3 * per_epoch)
+                .filter(|slot| freshness.is_fresh_for_validator(Slot(*slot), &VALIDATOR));
             let last = signed.max().unwrap();
             assert_eq!(last, removed - 1 + per_epoch, "an epoch is used in full");
             assert!(last / per_epoch < removed / per_epoch + 2, "the new operators begin two epochs later");
@@ -296,9 +286,9 @@ pub(crate) mod tests {
         let rules = crate::committee::tests::chain();
         let (registry, freshness) = registry_synced_to(&rules, None);
         let slot = SlotClock::new(Arc::clone(&rules)).slot();
-        assert!(!freshness.is_fresh_at(slot) && freshness.age().is_too_old());
+        assert!(!freshness.is_fresh_for_validator(slot, &VALIDATOR) && freshness.age().is_too_old());
         registry.send_modify(|status| status.block_time = Some(crate::clock::unix_millis() / 1_000));
-        assert!(freshness.is_fresh_at(slot) && !freshness.age().is_too_old());
+        assert!(freshness.is_fresh_for_validator(slot, &VALIDATOR) && !freshness.age().is_too_old());
     }
 
     #[test]

@@ -25,7 +25,7 @@ use types::rules::NetworkRules;
 use types::{Epoch, PublicKeyBytes, Slot};
 use vault::SignerId;
 
-use crate::clock::SlotClock;
+use crate::clock::{SlotClock, slot_of_block};
 
 /// A validator that moved here from other operators restarts its waiting period if many slots are empty,
 /// which suggests a chain split. Up to this many empty slots never cause a restart.
@@ -240,13 +240,13 @@ impl HandoverTracker {
         // While the status is borrowed, the registry cannot publish the next.
         drop(status);
         let network = &self.clock.rules().network;
-        let registered = self.slot_at(moved.registered_time);
+        let registered = slot_of_block(self.clock.rules(), moved.registered_time);
         let begins = network.epoch_of(registered).saturating_add(2);
         let mut moved_validators = self.moved_validators.lock();
         moved_validators.drop_stale_handovers(&moves);
         let wait = moved_validators.waits.entry(signer.validator).or_insert_with(|| {
-            let removed =
-                BlockPosition { number: moved.removed_block, slot: self.slot_at(moved.removed_time) };
+            let slot = slot_of_block(self.clock.rules(), moved.removed_time);
+            let removed = BlockPosition { number: moved.removed_block, slot };
             HandoverWait::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
         let HandoverWait::Waiting { handover, is_held } = wait else { return true };
@@ -286,12 +286,7 @@ impl HandoverTracker {
 
     /// Returns the position of an execution block, if both its number and its timestamp are known.
     fn position(&self, number: Option<u64>, time: Option<u64>) -> Option<BlockPosition> {
-        Some(BlockPosition { number: number?, slot: self.slot_at(time?) })
-    }
-
-    /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
-    fn slot_at(&self, time: u64) -> Slot {
-        self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
+        Some(BlockPosition { number: number?, slot: slot_of_block(self.clock.rules(), time?) })
     }
 }
 

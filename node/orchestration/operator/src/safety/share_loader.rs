@@ -9,10 +9,10 @@
 //! database flags as loaded needs no new floor after a restart, and signs at once.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use beacon::{BeaconError, BeaconNodes};
+use parking_lot::Mutex;
 use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, ShareKey, SharePlace, ShareToArm};
 use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{
@@ -24,24 +24,15 @@ use crate::safety::clock_check::{BeaconTimes, ClockCheckError, current_slot, is_
 use crate::safety::doppelganger::QUIET_EPOCHS;
 use crate::state::exits;
 
-/// The value stored in [`JustifiedEpoch`] while the justified epoch is unknown.
-const UNKNOWN: u64 = u64::MAX;
-
 /// The justified epoch last reported by one of our synced beacon nodes. Clones share the value.
-#[derive(Debug, Clone)]
-pub struct JustifiedEpoch(Arc<AtomicU64>);
-
-impl Default for JustifiedEpoch {
-    fn default() -> Self {
-        Self(Arc::new(AtomicU64::new(UNKNOWN)))
-    }
-}
+#[derive(Debug, Clone, Default)]
+pub struct JustifiedEpoch(Arc<Mutex<Option<Epoch>>>);
 
 impl JustifiedEpoch {
     /// Returns the justified epoch, if it is known.
     #[must_use]
     pub fn get(&self) -> Option<Epoch> {
-        Some(self.0.load(Ordering::Relaxed)).filter(|epoch| *epoch != UNKNOWN).map(Epoch)
+        *self.0.lock()
     }
 
     /// Fetches the justified epoch once. If no synced beacon node responds, the epoch becomes unknown and the
@@ -49,7 +40,7 @@ impl JustifiedEpoch {
     pub async fn refresh(&self, beacon: &BeaconNodes) -> Option<BeaconError> {
         let answer = beacon.justified().await;
         let answer = answer.inspect_err(|error| tracing::debug!(%error, "the justified epoch is not known"));
-        self.0.store(answer.as_ref().map_or(UNKNOWN, |epoch| epoch.get()), Ordering::Relaxed);
+        *self.0.lock() = answer.as_ref().ok().copied();
         answer.err()
     }
 }

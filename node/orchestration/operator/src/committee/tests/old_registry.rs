@@ -25,7 +25,7 @@ async fn nothing_slashable_is_signed_and_the_books_say_why() {
 async fn it_signs_again_when_the_contract_is_read() {
     let mut world = World::new().await;
     world.registry.send_modify(|status| status.block_time = None);
-    assert!(!world.context.freshness.is_fresh_at(world.slot));
+    assert!(!world.context.freshness.is_fresh_for_validator(world.slot, &public(50)));
     world.registry.send_modify(|status| status.block_time = Some(unix_millis() / 1_000));
     assert!(run(&mut world).await[0].signature.is_ok());
 }
@@ -38,7 +38,8 @@ async fn a_block_is_of_its_own_slot_whatever_the_duty() {
     let (clock, before) = (&world.context.clock, Slot(world.slot.get() - 1));
     let read = clock.slot_start_ms(Slot(before.get() - clock.rules().network.slots_per_epoch())) / 1_000;
     world.registry.send_modify(|status| status.block_time = Some(read));
-    assert!(world.context.freshness.is_fresh_at(before) && !world.context.freshness.is_fresh_at(world.slot));
+    let is_fresh = |slot| world.context.freshness.is_fresh_for_validator(slot, &public(50));
+    assert!(is_fresh(before) && !is_fresh(world.slot));
     let [parent_root, state_root, body_root] = [1, 2, 3].map(Root::repeat_byte);
     let header =
         BeaconBlockHeader { slot: world.slot, proposer_index: VALIDATOR, parent_root, state_root, body_root };

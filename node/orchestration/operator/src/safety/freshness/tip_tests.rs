@@ -165,13 +165,13 @@ fn the_age_is_too_old_exactly_where_nothing_is_signed() {
 }
 
 #[test]
-fn a_tip_counts_neither_without_a_cursor_nor_for_all_while_one_leaves() {
+fn a_tip_counts_neither_without_a_cursor_nor_for_a_validator_that_leaves() {
     let node = Node::new("mainnet", 8, None);
     node.read(280, 340);
-    assert!(node.covers(341) && !node.freshness.is_fresh_at(Slot(341)));
+    assert!(node.covers(341) && !node.freshness.is_fresh_for_validator(Slot(341), &LEAVES));
     let tip = Tip { block_time: time(340), ..Tip::default() };
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
-    assert!(node.freshness.is_fresh_at(Slot(341)));
+    assert!(node.freshness.is_fresh_for_validator(Slot(341), &LEAVES));
     node.registry.send_modify(|status| status.block_time = None);
     assert!(!node.covers(341));
 }

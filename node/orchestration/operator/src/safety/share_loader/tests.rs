@@ -1,4 +1,4 @@
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use crypto::bls::SecretKey;
 use test_support::beacon_node::{Answer, FakeNode, PATH_FINALITY};
@@ -31,7 +31,7 @@ impl World {
         let (vault, is_disk_broken) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
         let (vault, head) = (Arc::new(vault), Arc::new(AtomicU64::new(clock.slot().get())));
         let justified = JustifiedEpoch::default();
-        justified.0.store(clock.epoch().get().saturating_sub(1), Ordering::Relaxed);
+        *justified.0.lock() = Some(clock.epoch().saturating_sub(1));
         let seen = Arc::clone(&head);
         let evidence = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
@@ -142,9 +142,9 @@ fn a_waiting_period_that_is_not_known_is_not_stored() {
 #[test]
 fn one_failed_question_for_the_justified_epoch_silences_no_share() {
     let world = World::new();
-    world.armer.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    *world.armer.justified.0.lock() = None;
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    world.armer.justified.0.store(5, Ordering::Relaxed);
+    *world.armer.justified.0.lock() = Some(Epoch(5));
     world.armer.retry_pending_watermarks().unwrap();
     assert_eq!(world.watermarks(1).unwrap().source, Epoch(5));
 }
@@ -290,7 +290,7 @@ async fn an_unknown_justified_epoch_is_a_warning_only_if_a_share_needs_it() {
     assert_eq!(log.count("newly activated shares cannot attest"), 0);
 
     let (world, log) = (World::new(), Log::start());
-    world.armer.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    *world.armer.justified.0.lock() = None;
     world.arm(1, None, Arming::Resume).unwrap();
     follow_until(world.armer, || log.count("the justified epoch is not known") > 0).await;
     assert_eq!(log.count("newly activated shares cannot attest"), 1);
