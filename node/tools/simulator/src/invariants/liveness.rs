@@ -62,7 +62,7 @@ pub fn has_honest_leader(world: &World, duty: &Duty, round: u64) -> bool {
 pub fn must_complete(world: &World, duty: &Duty) -> bool {
     let scenario = &world.scenario;
     if scenario.last_change(duty.validator, duty.slot).is_some_and(|change| change.to.is_none())
-        || scenario.may_be_held(duty)
+        || world.may_be_held(duty)
     {
         return false;
     }

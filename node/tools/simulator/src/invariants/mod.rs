@@ -6,6 +6,7 @@ pub mod blocks;
 pub mod consensus;
 pub mod duplicate_instance;
 pub mod exemption;
+pub mod hearing;
 pub mod instance;
 pub mod ledger;
 pub mod liveness;

@@ -111,7 +111,7 @@ pub fn owed(world: &World, duty: &Duty) -> Owed {
         return Owed::Nothing;
     };
     let day = Day { scenario, duty, committee };
-    if !day.is_calm(&day.window()) || scenario.may_be_held(duty) {
+    if !day.is_calm(&day.window()) || world.may_be_held(duty) {
         return Owed::Nothing;
     }
     let ids: Vec<_> = committee.operators().map(OperatorId).collect();

@@ -208,7 +208,7 @@ impl World {
             duty.slot >= scenario.links.lossless_from() && !scenario.any_incident(Fault::is_of_links);
         // In a split, the vote of a validator that moves may be the other committee's.
         let is_apart = duty.validator == MOVED && scenario.has_move() && scenario.chain.split.is_some();
-        let is_free = !is_apart && !scenario.may_be_held(duty);
+        let is_free = !is_apart && !self.may_be_held(duty);
         let is_completed =
             self.on_chain.contains_key(&(Kind::Attestation, duty.validator, scenario.slot(duty.slot)));
         let has_voted =

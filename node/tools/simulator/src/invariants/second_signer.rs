@@ -4,6 +4,7 @@
 
 use types::Epoch;
 
+use super::hearing::breaks_silence;
 use super::liveness::{DUTY_SLOTS, can_complete, is_completed, must_complete};
 use super::slashing::Slashable;
 use super::{Invariant, require};
@@ -14,7 +15,7 @@ use crate::scenario::{
 use crate::world::World;
 
 /// Slots in which a node that has started, or has read a registration, learns the duties.
-const START: u64 = 3;
+pub(super) const START: u64 = 3;
 
 impl World {
     /// Judges an object that a quorum has signed, if the traitors join it.
@@ -147,8 +148,7 @@ fn may_sign(world: &World, operator: u64, duty: &Duty) -> bool {
     let is_recent = |earlier: &Duty| {
         earlier.validator == duty.validator
             && earlier.slot < duty.slot
-            && scenario.epoch_of(duty.slot.saturating_sub(scenario.lag()))
-                < scenario.epoch_of(earlier.slot).saturating_add(3)
+            && breaks_silence(scenario, earlier, duty)
             && is_completed(world, earlier)
     };
     let is_silent = !scenario.may_be_held(duty) && !scenario.duties.iter().any(is_recent);

@@ -2,11 +2,9 @@
 //!
 //! Each function that draws one returns the slot of its [`Occasion`].
 
-use super::chain::{epoch, first_slot};
+use super::chain::first_slot;
 use super::second_signer::RUN_TWICE;
-use super::{
-    Choice, Committee, Duty, EQUIPPED, Fault, Incident, Occasion, SLOT_MS, SLOTS_PER_EPOCH, SPARE, Scenario,
-};
+use super::{Choice, EQUIPPED, Fault, Occasion, SLOT_MS, SLOTS_PER_EPOCH, SPARE, Scenario};
 use crate::dice::Dice;
 
 const EPOCH_MS: u64 = SLOTS_PER_EPOCH * SLOT_MS;
@@ -73,19 +71,5 @@ impl Scenario {
     /// Whether no node has run before its first start within the history.
     pub fn starts_late(&self) -> bool {
         self.second_signer.as_ref().is_some_and(|it| it.occasion == Occasion::FirstStart)
-    }
-
-    /// Whether a committee at work has too few operators left that know that it is the one who signs. The others then wait until the
-    /// validator has been silent for two epochs.
-    pub(super) fn may_await_new_databases(&self, duty: &Duty) -> bool {
-        let is_new = |one: &&Incident| one.fault == Fault::Reinstall && one.ms.start > 1;
-        let new = || self.incidents.iter().filter(is_new).filter(|one| one.ms.start / SLOT_MS <= duty.slot);
-        let Some(start) = new().map(|one| one.ms.end / SLOT_MS).max() else { return false };
-        let committee = Committee::first(self.size);
-        let is_old = |operator: &u64| {
-            self.conduct(*operator).is_none() && new().all(|one| !one.operators.contains(operator))
-        };
-        committee.operators().filter(is_old).count() < committee.quorum()
-            && duty.slot < first_slot(epoch(start) + 3) + self.lag()
     }
 }

@@ -274,7 +274,6 @@ impl Scenario {
             || self.may_await_silence(duty)
             || self.may_await_former_operators(duty)
             || self.may_await_itself(duty)
-            || self.may_await_new_databases(duty)
     }
 
     /// The slot until which the history must go on to show that validators resume, or that one stays held.

@@ -5,7 +5,10 @@ use std::hash::Hash;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use types::{Decode, MsgType, QbftMessage, QbftMessageType, RunnerRole, SignedSsvMessage, Slot};
+use types::{
+    Decode, MsgType, PartialSignatureMessages, PartialSignatureType, QbftMessage, QbftMessageType,
+    RunnerRole, SignedSsvMessage, Slot,
+};
 
 use super::{CLOCK_SPREAD, World, now_ms, with};
 use crate::doubles::network::{InboundMessage, NetworkEvent, PeerId, PublishError, Topic, Verdict};
@@ -71,6 +74,16 @@ impl Gossip {
             .filter_map(|signed| consensus_step(&signed.ssv_message).map(|step| (signed, step)))
             .filter(|(_, step)| step.height == slot)
             .collect()
+    }
+
+    /// Whether a traitor has signed a decided value of this slot, and its partial signature missed a host.
+    pub fn hides_signature(&self, slot: Slot, host: Host) -> bool {
+        let hidden = self.messages.iter().filter(|it| !it.is_honest && it.reached & 1 << host == 0);
+        hidden
+            .filter_map(|message| SignedSsvMessage::from_ssz_bytes(&message.data).ok())
+            .filter(|signed| signed.ssv_message.msg_type == MsgType::PartialSignature)
+            .filter_map(|signed| PartialSignatureMessages::from_ssz_bytes(&signed.ssv_message.data).ok())
+            .any(|bundle| bundle.slot == slot && bundle.msg_type == PartialSignatureType::PostConsensus)
     }
 
     /// A host's process has ended.

@@ -103,6 +103,8 @@ pub struct Machine {
     pub peer_memory: repetition::PeerMemory,
     pub spoken: duplicate_instance::Spoken,
     pub readiness: readiness::Record,
+    /// What any of its processes submitted, by kind, validator and slot.
+    pub submitted: BTreeSet<(Kind, u64, Slot)>,
     /// When its process saw the beacon node reach which slot.
     pub sightings: Sightings,
     /// What each of several beacon nodes has announced to its process.
@@ -157,6 +159,7 @@ impl World {
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
             restored_proposals: BTreeSet::new(),
+            submitted: BTreeSet::new(),
             registry_slot: Some(0),
             awaits_restore: false,
             clock_start: match scenario.setup(name.max(EQUIPPED)).clock_ms {

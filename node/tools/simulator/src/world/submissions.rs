@@ -129,6 +129,7 @@ impl World {
         );
         tracing::info!(?kind, validator, %slot, "submitted");
         (kind as u8, validator, slot).hash(&mut self.trace);
+        self.here().submitted.insert((kind, validator, slot));
         self.on_chain.entry((kind, validator, slot)).or_insert_with(now_ms);
     }
 }
