@@ -77,9 +77,7 @@ impl Report {
 fn are_apart(reports: &[Report], branches: &Branches, pair: Pair) -> bool {
     match branches.tie(pair) {
         Tie::Together => false,
-        Tie::Skips => {
-            reports.get(pair.lead.0).is_some_and(|lead| lead.is_working() && !lead.has_untold_head())
-        }
+        Tie::Skips => reports.get(pair.lead.0).is_some_and(Report::is_working),
         Tie::Split(_) => true,
     }
 }

@@ -921,6 +921,14 @@ pub const DEFECTS: &[Defect] = &[
         is_masked: false,
     },
     Defect {
+        name: "data-show-no-head",
+        rule: "laws",
+        file: "services/beacon/src/belief/compare.rs",
+        sound: "chains.read_attested_head(node).await",
+        broken: "Err(NoAnswer)",
+        is_masked: false,
+    },
+    Defect {
         name: "largest-committee-probed",
         rule: "laws",
         file: "orchestration/operator/src/intake/duplicate_search.rs",

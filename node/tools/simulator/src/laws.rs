@@ -27,6 +27,8 @@ const HEDGE_MS: i64 = 1_000;
 pub const RULE: &str = "laws";
 /// From so many seeds on, a request must have met an illness on every route.
 const SEEDS_FOR_ALL_ROUTES: u64 = 100;
+/// A run tells how far it is after every so many seeds.
+const SEEDS_PER_PROGRESS: u64 = 50;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Law {
@@ -61,6 +63,7 @@ enum Verdict {
 
 #[derive(Default)]
 pub struct Findings {
+    seeds_done: u64,
     duties: BTreeMap<(Law, Verdict), u64>,
     /// The first of each seed and law that has one, with its scenarios.
     violations: BTreeMap<(u64, Law), (String, Vec<Scenario>)>,
@@ -252,7 +255,9 @@ fn judge_illness(down: &Scenario, ill: &Scenario, place: usize, injection: Injec
 /// at a time when node and operators were up; or one that leaves out a block of the other branch, while the node stays up.
 fn has_own_branch(day: &Scenario, from: i64, slot: i64) -> bool {
     let first = &day.beacon_nodes[0];
-    let away_ms = if first.illness.is_none() { &first.down_ms } else { &first.illness.ms };
+    // A node that gives attestation data shows its head, whatever else it fails.
+    let gives_data = first.illness.symptom(Call::AttestationData).is_none();
+    let away_ms = if gives_data { &first.down_ms } else { &first.illness.ms };
     let began = (0..=slot).find(|earlier| epoch_of(*earlier) == epoch_of(slot)).unwrap_or(slot);
     let own_before = |until: i64| Vec::from_iter((from..until).filter(|slot| day.chain.has_block(*slot)));
     // A node without events is read once a slot.
@@ -315,6 +320,14 @@ fn check(law: Law, seed: u64, injection: Injection, findings: &Mutex<Findings>) 
 }
 
 impl Findings {
+    /// A long run prints its results only at the end.
+    fn note_seed_done(&mut self, count: u64) {
+        self.seeds_done += 1;
+        if self.seeds_done.is_multiple_of(SEEDS_PER_PROGRESS) {
+            eprintln!("{} of {count} seeds, {} violations so far", self.seeds_done, self.violations.len());
+        }
+    }
+
     fn note_routes(&mut self, node: &BeaconNode, judgement: &Judgement) {
         let routes = &node.illness.routes;
         for (Route(call), _) in routes {
@@ -343,12 +356,17 @@ impl Findings {
 }
 
 fn search(search: Search, seeds: Range<u64>, laws: &[Law]) -> Findings {
-    let (seeds, findings) = (Mutex::new(seeds), Mutex::<Findings>::default());
+    let count = seeds.end - seeds.start;
+    let seeds = Mutex::new(seeds);
+    let findings = Mutex::<Findings>::default();
     let goes_on = || search.keep_going || findings.lock().violations.is_empty();
     let next = || seeds.lock().next().filter(|_| goes_on());
     let work = || {
         while let Some(seed) = next() {
             laws.iter().for_each(|law| check(*law, seed, search.injection, &findings));
+            if search.keep_going {
+                findings.lock().note_seed_done(count);
+            }
         }
     };
     std::thread::scope(|scope| (0..search.threads).for_each(|_| drop(scope.spawn(work))));

@@ -3,24 +3,25 @@
 use crate::ask::hold::Hold;
 use crate::ask::panel::Panel;
 use crate::belief::question::{Basis, Question, SlotTimes};
+use crate::http::Reply;
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName, Result};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
-use crate::http::{Reply, Request};
 use crate::node::Node;
+use crate::node::chain::time_into_slot;
+use crate::node::heads::data_request;
 use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::set::Members;
 use crate::node::splits::LiveChains;
 use crate::node::verdicts::Validity;
 use crate::nodes::BeaconNodes;
-use common::time::unix_micros;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use types::beacon::AttestationData;
-use types::rules::{BeaconSpec, Timetable};
+use types::rules::Timetable;
 use types::{CommitteeIndex, Epoch, Slot};
 
 /// Attestation data and its beacon node.
@@ -108,12 +109,6 @@ impl BeaconNodes {
     }
 }
 
-/// Time since `slot` began.
-fn time_into_slot(spec: &BeaconSpec, slot: Slot) -> Duration {
-    let start = spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
-    Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start))
-}
-
 /// Request parameters.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct DataRequest {
@@ -142,7 +137,7 @@ impl Fetcher {
     async fn fetch(self) -> Result<DataAnswer> {
         let Self { panel, members, asked, hold } = &self;
         let supervision = &*panel.supervision;
-        let request = &request(*asked);
+        let request = &data_request(asked.slot, asked.index);
         let ask = |node: Arc<Node>, deadline| async move {
             let read = |reply: &Reply| read(reply, *asked);
             let named =
@@ -184,12 +179,6 @@ impl Fetcher {
         }
         Ok(DataAnswer { data, node: node.name.clone() })
     }
-}
-
-fn request(asked: DataRequest) -> Request {
-    let path =
-        format!("/eth/v1/validator/attestation_data?slot={}&committee_index={}", asked.slot.0, asked.index.0);
-    Request::get(path).prefer_ssz()
 }
 
 /// Parses attestation data, and validates its slot, index and checkpoint epochs against the request.

@@ -9,9 +9,10 @@ use crate::belief::branches::{Branches, Finding, Pair, Tie};
 use crate::belief::history::{Block, HeadHistory};
 use crate::belief::{Belief, Report};
 use crate::http::event::NodeId;
-use futures::future::join_all;
+use futures::future::{FutureExt, join_all, select_ok};
+use std::pin::pin;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use types::Slot;
 use types::beacon::AttestationData;
 
@@ -34,6 +35,12 @@ pub(crate) trait Chains {
 
     /// Adds a node's head to its history. Fails too if that is not verified.
     async fn read_head(&self, node: NodeId) -> Result<(), NoAnswer>;
+
+    /// The same without a header: from the block that the node's attestation data vote for.
+    async fn read_attested_head(&self, node: NodeId) -> Result<(), NoAnswer>;
+
+    /// How long an event or a header is waited for before a head is read in another way.
+    fn hedge_delay(&self) -> Duration;
 }
 
 /// One node of a pair.
@@ -63,18 +70,33 @@ impl Belief {
     }
 }
 
+/// A working node that may lead another has a say in the branch, so its attestation data stand in for a
+/// header that does not come. A duty's own request would not do: it is dropped when a spare is quicker.
+async fn read_untold_head(chains: &impl Chains, belief: &Belief, node: NodeId) -> Result<(), NoAnswer> {
+    let may_lead = belief.nodes().any(|spare| spare > node) && belief.working_head(node).is_some();
+    let by_header = chains.read_head(node).shared();
+    let by_data = pin!(async {
+        match timeout(chains.hedge_delay(), by_header.clone()).await {
+            Ok(Err(NoAnswer)) | Err(_) if may_lead => chains.read_attested_head(node).await,
+            _ => Err(NoAnswer),
+        }
+    });
+    select_ok([by_header.clone().left_future(), by_data.right_future()]).await.map(drop)
+}
+
 /// Reads the heads that these nodes have not told. Returns the state after that.
 async fn read_untold_heads(chains: &impl Chains, nodes: impl Iterator<Item = NodeId>) -> Belief {
     let belief = chains.belief();
-    join_all(nodes.filter(|node| belief.has_untold_head(*node)).map(|node| chains.read_head(node))).await;
+    let untold = nodes.filter(|node| belief.has_untold_head(*node));
+    join_all(untold.map(|node| read_untold_head(chains, &belief, node))).await;
     chains.belief()
 }
 
-/// Compares all pairs whose heads have changed. A head that has no event after `event_delay` is read.
-pub(crate) async fn review(chains: &impl Chains, event_delay: Duration) {
+/// Compares all pairs whose heads have changed. A head whose event does not come is read.
+pub(crate) async fn review(chains: &impl Chains) {
     let mut belief = chains.belief();
     if belief.reports.len() > 1 && belief.reports.iter().any(Report::has_untold_head) {
-        sleep(event_delay).await;
+        sleep(chains.hedge_delay()).await;
         belief = read_untold_heads(chains, belief.nodes()).await;
     }
     let mut reviews = Vec::new();

@@ -89,14 +89,14 @@ fn a_failing_node_stands_like_one_that_is_down() {
 }
 
 #[test]
-fn a_single_block_holds_the_spare_only_while_it_is_the_head_of_a_working_node() {
+fn a_single_block_holds_the_spare_only_while_its_node_works() {
     let mut branches = Branches::default();
     branches.record(Pair { lead: NodeId(0), spare: NodeId(1) }, Default::default(), Finding::Skips);
     let holds = |lead| Belief::new(vec![lead, node(1..=4)], &branches, 1, 32, NOW).is_left_out(NodeId(1));
     assert!(holds(node([1, 5])));
     assert!(!holds(down(node([1, 5]))));
     assert!(!holds(failing(node([1, 5]))));
-    assert!(!holds(Report { head: Some(Slot(6)), ..node([1, 5]) }));
+    assert!(holds(Report { head: Some(Slot(6)), ..node([1, 5]) }), "its next block may be the second");
 }
 
 #[tokio::test(start_paused = true)]

@@ -7,12 +7,13 @@ use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
 use crate::http::{Reply, Request};
 use crate::node::forks::{self, Schedule};
-use common::time::unix_seconds;
+use common::time::{unix_micros, unix_seconds};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use types::Slot;
+use std::time::Duration;
 use types::rules::{BeaconGenesis, BeaconSpec, GasLimitSchedule};
+use types::{BeaconFork, Slot};
 
 /// The chain that a beacon node reports.
 #[derive(Debug, Clone)]
@@ -39,10 +40,21 @@ pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
     Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
 }
 
+/// Time since `slot` began.
+pub(crate) fn time_into_slot(spec: &BeaconSpec, slot: Slot) -> Duration {
+    let start = spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
+    Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start))
+}
+
+/// The fork that a slot is in.
+pub(crate) fn fork_at(spec: &BeaconSpec, slot: Slot) -> BeaconFork {
+    let epoch = slot.0.checked_div(spec.preset.slots_per_epoch());
+    spec.forks.at(types::Epoch(epoch.unwrap_or_default()))
+}
+
 /// Whether a slot is in Gloas or a later fork.
 pub(crate) fn is_gloas_at(spec: &BeaconSpec, slot: Slot) -> bool {
-    let epoch = slot.0.checked_div(spec.preset.slots_per_epoch());
-    spec.forks.at(types::Epoch(epoch.unwrap_or_default())).is_gloas()
+    fork_at(spec, slot).is_gloas()
 }
 
 pub(crate) fn genesis_request() -> Request {

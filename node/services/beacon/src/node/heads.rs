@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use std::collections::VecDeque;
 use std::fmt::Display;
-use types::{Root, Slot};
+use types::{CommitteeIndex, Root, Slot};
 
 /// Cache capacity: the heads of some forty slots from three disagreeing nodes. The oldest goes first.
 const KEPT: usize = 128;
@@ -39,6 +39,12 @@ impl Heads {
 /// Requests a block header by root, slot or `head`.
 pub(crate) fn request(block: impl Display) -> Request {
     Request::get(format!("/eth/v1/beacon/headers/{block}"))
+}
+
+/// Requests attestation data, which name the node's head too.
+pub(crate) fn data_request(slot: Slot, index: CommitteeIndex) -> Request {
+    let path = format!("/eth/v1/validator/attestation_data?slot={}&committee_index={}", slot.0, index.0);
+    Request::get(path).prefer_ssz()
 }
 
 /// A block header response; omitted fields are `None`.

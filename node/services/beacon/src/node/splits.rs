@@ -7,17 +7,22 @@ use crate::belief::{Belief, Standing};
 use crate::http::call::Call;
 use crate::http::error::CallError;
 use crate::http::event::NodeId;
+use crate::http::json::read_object;
+use crate::node::Node;
+use crate::node::chain::{fork_at, slot_now, time_into_slot};
 use crate::node::heads::{self, Header};
 use crate::node::set::{Members, NodeSet};
+use crate::node::state::{read_syncing, syncing_request};
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout};
-use types::Slot;
+use tokio::time::{Instant, sleep, timeout};
 use types::beacon::AttestationData;
+use types::{CommitteeIndex, Slot};
 
 /// The beacon nodes, for requests that all end by one deadline.
 pub(crate) struct LiveChains<'a> {
@@ -67,6 +72,50 @@ impl LiveChains<'_> {
         }
         if is_empty_slot { Ok(None) } else { Err(NoAnswer) }
     }
+
+    /// Attestation data name only the root of a head. Sync reports before and after them tell its slot, and
+    /// whether it is verified.
+    async fn read_head_from_data(&self, node: &Node, slot: Slot) -> Result<(), NoAnswer> {
+        let before = node.health().history.newest();
+        let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.data.total);
+        let sync_report = async || {
+            let request = syncing_request().optional_if(true);
+            node.ask(Call::Syncing, &request, deadline, read_syncing).await.map_err(|_| NoAnswer)
+        };
+        let earlier = sync_report().await?;
+        let request = heads::data_request(slot, CommitteeIndex(0)).optional_if(true);
+        let asking = node.ask(Call::AttestationData, &request, deadline, read_object::<AttestationData>);
+        let data = asking.await.ok().filter(|data| data.slot == slot).ok_or(NoAnswer)?;
+        let later = sync_report().await?;
+        if earlier.head_slot != later.head_slot {
+            return Err(NoAnswer);
+        }
+        let root = data.beacon_block_root;
+        // Data from a cache may vote for an earlier head.
+        let slot = self.supervision.heads.slot_of(root).unwrap_or(later.head_slot);
+        self.note_head(node, before, Block { slot, root }, later.optimistic)
+    }
+
+    /// Adds a verified head to a node's history, which ended in `before` when the node was asked.
+    fn note_head(
+        &self,
+        node: &Node,
+        before: Option<Block>,
+        head: Block,
+        is_optimistic: bool,
+    ) -> Result<(), NoAnswer> {
+        self.supervision.heads.note(head.root, head.slot);
+        let validity = self.supervision.verdicts.of(head.root);
+        if is_optimistic && !matches!(validity, Validity::Verified | Validity::AwaitsPayload(_)) {
+            return Err(NoAnswer);
+        }
+        let mut health = node.health();
+        // An event that came meanwhile is newer.
+        if health.history.newest() == before {
+            health.history.push(head);
+        }
+        Ok(())
+    }
 }
 
 impl Chains for LiveChains<'_> {
@@ -90,18 +139,32 @@ impl Chains for LiveChains<'_> {
         let Some(Header { root: Some(root), slot, optimistic, .. }) = self.header(id, None).await? else {
             return Err(NoAnswer);
         };
-        self.supervision.heads.note(root, slot);
-        let is_verified = optimistic != Some(true)
-            || matches!(self.supervision.verdicts.of(root), Validity::Verified | Validity::AwaitsPayload(_));
-        if !is_verified {
-            return Err(NoAnswer);
+        self.note_head(node, before, Block { slot, root }, optimistic == Some(true))
+    }
+
+    async fn read_attested_head(&self, id: NodeId) -> Result<(), NoAnswer> {
+        let node = self.members.nodes.get(id.0).ok_or(NoAnswer)?;
+        let spec = self.supervision.agreement.spec().ok_or(NoAnswer)?;
+        let budgets = &self.supervision.budgets;
+        let slot = slot_now(&spec);
+        if self.waiting.is_some() {
+            if node.routes().is_late(Call::AttestationData) {
+                return Err(NoAnswer);
+            }
+            return timeout(budgets.choice, self.read_head_from_data(node, slot))
+                .await
+                .map_err(|_| NoAnswer)?;
         }
-        let mut health = node.health();
-        // An event that came meanwhile is newer.
-        if health.history.newest() == before {
-            health.history.push(Block { slot, root });
+        // Prysm repeats its first response of a slot, so it is not asked while the block may still come.
+        if node.health().head_slot < Some(slot) {
+            let due = budgets.times.votes_due(fork_at(&spec, slot));
+            sleep(due.saturating_sub(time_into_slot(&spec, slot))).await;
         }
-        Ok(())
+        self.read_head_from_data(node, slot).await
+    }
+
+    fn hedge_delay(&self) -> Duration {
+        self.supervision.budgets.of(Call::Header).hedge_delay
     }
 }
 
@@ -117,9 +180,9 @@ pub(crate) async fn watch_branches(
         supervision.heads_changed.notified().await;
         let members = Arc::clone(&sets.borrow().members);
         // A node that hangs on its head leaves the others time for their comparison.
-        let deadline = Instant::now() + budget.total.saturating_mul(2);
+        let deadline = Instant::now() + budget.total.saturating_mul(3);
         let chains = LiveChains { members: &members, supervision: &supervision, deadline, waiting: None };
-        review(&chains, budget.hedge_delay).await;
+        review(&chains).await;
         // Logs what has changed.
         members.belief(&supervision);
         let split = members.branches.lock().split();

@@ -172,15 +172,103 @@ async fn a_spares_head_from_before_the_split_confirms_nothing() {
     }
 }
 
+/// Moves a node that sends no events, and gives this answer to every request for a header.
+fn follow_without_headers(node: &FakeNode, chain: Chain, fault: &Answer) {
+    let head = *chain.last().unwrap();
+    node.on(HEADERS, fault.clone());
+    node.on(PATH_DATA, Answer::By(Arc::new(move |seen| data(&chain, seen))));
+    node.on(PATH_SYNCING, report(head, 0, &[]));
+}
+
+fn header_faults() -> [Answer; 2] {
+    [refusal(403, "not in your plan"), Answer::Never]
+}
+
+/// A pair whose first node shows its head only in attestation data. On a busy machine too, those are in time.
+async fn pair_without_headers(
+    first_chain: Chain,
+    spare: Chain,
+    fault: &Answer,
+) -> (FakeNode, FakeNode, BeaconNodes) {
+    let first = FakeNode::start().await;
+    follow_without_headers(&first, first_chain, fault);
+    let spare = node_on(spare).await;
+    let mut settings = probing(&[&first, &spare]);
+    settings.budgets.choice = Duration::from_secs(5);
+    settings.budgets.data.total = Duration::from_secs(5);
+    settings.budgets.common.hedge_delay = Duration::from_millis(300);
+    let nodes = connect(&settings).await;
+    (first, spare, nodes)
+}
+
+/// Waits until a node has given attestation data so many times, and they were read.
+async fn until_head_is_read(node: &FakeNode, times: usize) {
+    let asked = node.wait_for(PATH_DATA, times);
+    tokio::time::timeout(Duration::from_secs(30), asked).await.expect("its head is not read");
+    next_report(node).await;
+    next_report(node).await;
+}
+
+#[tokio::test]
+async fn a_first_node_that_gives_only_attestation_data_holds_the_spare_from_the_start() {
+    for fault in header_faults() {
+        let (first, spare, nodes) = pair_without_headers(valid(), invalid(), &fault).await;
+        assert_ne!(voter(&nodes).await, Some(spare.url.clone()));
+        assert_eq!(voter(&nodes).await, Some(first.url.clone()));
+    }
+}
+
+/// No duty asks here, so it does not matter whose data would come first.
+#[tokio::test]
+async fn a_split_that_only_attestation_data_show_outlasts_the_first_node() {
+    for fault in header_faults() {
+        let (first, spare, nodes) = pair_without_headers(chain([15]), invalid(), &fault).await;
+        until_head_is_read(&first, 1).await;
+        follow_without_headers(&first, valid(), &fault);
+        until_left_out(&nodes, &spare).await;
+        stop(&nodes, &first).await;
+        assert_eq!(voter(&nodes).await, None);
+    }
+}
+
+#[tokio::test]
+async fn a_first_node_that_gives_only_attestation_data_and_dies_even_on_an_orphan_stops_no_spare() {
+    let fault = refusal(403, "not in your plan");
+    for last in [chain([11, 13]), chain([11, 12])] {
+        let without_12 = chain((11..=200).filter(|slot| *slot != 12));
+        let (first, spare, nodes) = pair_without_headers(chain([11]), without_12, &fault).await;
+        until_head_is_read(&first, 1).await;
+        follow_without_headers(&first, last, &fault);
+        until_head_is_read(&first, first.seen(PATH_DATA).len() + 1).await;
+        assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+        stop(&nodes, &first).await;
+        assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+    }
+}
+
+#[tokio::test]
+async fn a_first_node_that_gives_only_attestation_data_and_was_ahead_stops_no_spare() {
+    let (first, spare, nodes) = pair_without_headers(chain([11]), chain([]), &refusal(500, "ill")).await;
+    until_head_is_read(&first, 1).await;
+    assert_eq!(voter(&nodes).await, Some(first.url.clone()));
+    stop(&nodes, &first).await;
+    follow(&spare, chain([11, 12]));
+    until_in_step(&nodes, &spare).await;
+    assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+}
+
 #[tokio::test]
 async fn a_first_node_that_never_shows_a_head_has_no_say_like_one_that_is_down() {
     let first = node_on(valid()).await;
     let spare = node_on(invalid()).await;
-    first.on(HEADERS, refusal(403, "not in your plan"));
+    for route in [HEADERS, PATH_DATA] {
+        first.on(route, refusal(403, "not in your plan"));
+    }
     let nodes = connect(&probing(&[&first, &spare])).await;
     assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
-    let named = format!("{}: does not answer header", first.url);
-    until("it is named", async || nodes.status().notes().iter().any(|note| note.text.contains(&named))).await;
+    let is_named =
+        |text: &str| text.contains(&format!("{}: does not answer", first.url)) && text.contains("header");
+    until("it is named", async || nodes.status().notes().iter().any(|note| is_named(&note.text))).await;
 }
 
 #[tokio::test]

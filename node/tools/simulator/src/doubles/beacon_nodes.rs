@@ -57,6 +57,10 @@ fn is_late(NodeId(place): NodeId, call: Call) -> bool {
     world::with(|world| world.here().routes[place].lock().is_late(call))
 }
 
+fn head_of(NodeId(place): NodeId) -> Block {
+    world::with(|world| world.header_at(&world.beacon_nodes()[place], i64::MAX))
+}
+
 /// The current host's beacon nodes, for requests that all end by one deadline.
 struct Listed {
     deadline: Instant,
@@ -80,6 +84,19 @@ impl Listed {
         };
         answer.map(Some).or_else(|error| if error.is_not_found() { Ok(None) } else { Err(NoAnswer) })
     }
+
+    /// The data's head counts if the node had it before the request, and still has it afterwards.
+    async fn read_head_from_data(&self, id: NodeId) -> Result<(), NoAnswer> {
+        let deadline = self.deadline.min(Instant::now() + budgets().data.total);
+        let data_ms = world::with(|world| world.beacon_nodes()[id.0].data_ms);
+        let head = head_of(id);
+        request(id, Call::AttestationData, deadline, data_ms, |_, _| ()).await.map_err(|_| NoAnswer)?;
+        if head != head_of(id) {
+            return Err(NoAnswer);
+        }
+        world::with(|world| world.here().heads.entry(id.0).or_default().push(head));
+        Ok(())
+    }
 }
 
 impl Chains for Listed {
@@ -100,11 +117,30 @@ impl Chains for Listed {
         world::with(|world| world.here().heads.entry(node.0).or_default().push(head));
         Ok(())
     }
+
+    async fn read_attested_head(&self, id: NodeId) -> Result<(), NoAnswer> {
+        if self.waiting.is_some() {
+            if is_late(id, Call::AttestationData) {
+                return Err(NoAnswer);
+            }
+            return timeout(budgets().choice, self.read_head_from_data(id)).await.map_err(|_| NoAnswer)?;
+        }
+        let slot = world::with(|world| world.scenario.slot(now_slot()));
+        if head_of(id).slot < slot {
+            let due_ms = now_slot() * SLOT_MS + world::with(|world| world.votes_due_ms(slot));
+            sleep_until(now().max(due_ms * 1_000)).await;
+        }
+        self.read_head_from_data(id).await
+    }
+
+    fn hedge_delay(&self) -> Duration {
+        budgets().of(Call::Header).hedge_delay
+    }
 }
 
 async fn compare_and_store() {
     let budget = budgets().of(Call::Header);
-    review(&Listed { deadline: Instant::now() + budget.total * 2, waiting: None }, budget.hedge_delay).await;
+    review(&Listed { deadline: Instant::now() + budget.total * 3, waiting: None }).await;
     world::with(|world| world.here().split = world.here().branches.split());
 }
 

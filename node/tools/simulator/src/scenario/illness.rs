@@ -108,6 +108,15 @@ impl Illness {
         illness
     }
 
+    /// The node sends no events and gives no header in time, so only its attestation data show its head.
+    pub(super) fn of_events_and_headers(dice: &mut Dice) -> Self {
+        let header =
+            dice.pick(&[Symptom::Fails, Symptom::NotFound, Symptom::Slow { ms: 5_000 }, Symptom::Hangs]);
+        let routes = vec![(Route(Call::Events), Symptom::NotFound), (Route(Call::Header), header)];
+        let from = if dice.one_in(2) { 0 } else { dice.below(SLOTS * SLOT_MS / 2) };
+        Self { routes, ms: from..u64::MAX }
+    }
+
     pub const fn is_none(&self) -> bool {
         self.routes.is_empty()
     }

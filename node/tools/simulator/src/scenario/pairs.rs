@@ -230,6 +230,8 @@ impl Scenario {
         if dice.one_in(3) {
             let first = &mut day.beacon_nodes[0];
             first.illness = Illness::draw(dice, seed | 1, std::mem::take(&mut first.down_ms));
+        } else if dice.one_in(3) {
+            day.beacon_nodes[0].illness = Illness::of_events_and_headers(dice);
         }
         day
     }
