@@ -204,7 +204,7 @@ async fn pair_without_headers(
 /// Waits until a node has given attestation data so many times, and they were read.
 async fn until_head_is_read(node: &FakeNode, times: usize) {
     let asked = node.wait_for(PATH_DATA, times);
-    tokio::time::timeout(Duration::from_secs(30), asked).await.expect("its head is not read");
+    assert!(tokio::time::timeout(Duration::from_secs(30), asked).await.is_ok(), "its head is not read");
     next_report(node).await;
     next_report(node).await;
 }
