@@ -901,7 +901,7 @@ pub const DEFECTS: &[Defect] = &[
         rule: "laws",
         file: "services/beacon/src/belief/compare.rs",
         sound: "parent(chains, lead).await?",
-        broken: "lead.head",
+        broken: "Parent { block: lead.head, is_certain: true }",
         is_masked: false,
     },
     Defect {

@@ -184,21 +184,32 @@ async fn compare(chains: &impl Chains, lead: &Side<'_>, spare: &Side<'_>) -> Res
         Some(block) if block == older.head => return Ok(Finding::Shared(block.slot)),
         Some(_) => {}
     }
-    if is_spare_older && has(chains, lead, parent(chains, spare).await?).await? {
+    if is_spare_older && has(chains, lead, parent(chains, spare).await?.block).await? {
         return Ok(Finding::Orphan);
     }
     let parent = parent(chains, lead).await?;
-    if last_until(chains, spare, lead.head.slot.saturating_sub(1)).await? == Some(parent) {
+    if last_until(chains, spare, lead.head.slot.saturating_sub(1)).await? == Some(parent.block) {
         return Ok(Finding::Orphan);
     }
-    Ok(if has(chains, spare, parent).await? { Finding::Skips } else { Finding::Split(parent) })
+    if !has(chains, spare, parent.block).await? {
+        return Ok(Finding::Split(parent.block));
+    }
+    Ok(if parent.is_certain { Finding::Skips } else { Finding::Orphan })
+}
+
+/// A block of a node's chain before its head.
+struct Parent {
+    block: Block,
+    /// Otherwise the node may have had more heads in between, which nobody read.
+    is_certain: bool,
 }
 
 /// The block before a node's head. If the node cannot be asked, that is the head that it had before.
-async fn parent(chains: &impl Chains, side: &Side<'_>) -> Result<Block, NoAnswer> {
+async fn parent(chains: &impl Chains, side: &Side<'_>) -> Result<Parent, NoAnswer> {
     let slot = side.head.slot.saturating_sub(1);
     let asked = if side.is_up { last_until(chains, side, slot).await.ok().flatten() } else { None };
-    asked.or_else(|| side.history.last_until(slot)).ok_or(NoAnswer)
+    let block = asked.or_else(|| side.history.last_until(slot)).ok_or(NoAnswer)?;
+    Ok(Parent { block, is_certain: asked.is_some() || side.history.event().is_some() })
 }
 
 async fn has(chains: &impl Chains, side: &Side<'_>, block: Block) -> Result<bool, NoAnswer> {

@@ -15,6 +15,7 @@ use crate::node::set::{Members, NodeSet};
 use crate::node::state::{read_syncing, syncing_request};
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
+use futures::stream::{FuturesUnordered, StreamExt};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Slot};
+use types::{CommitteeIndex, Root, Slot};
 
 /// The beacon nodes, for requests that all end by one deadline.
 pub(crate) struct LiveChains<'a> {
@@ -77,14 +78,14 @@ impl LiveChains<'_> {
     /// whether it is verified.
     async fn read_head_from_data(&self, node: &Node, slot: Slot) -> Result<(), NoAnswer> {
         let before = node.health().history.newest();
-        let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.data.total);
+        let deadline = || self.deadline.min(Instant::now() + self.supervision.budgets.data.total);
         let sync_report = async || {
             let request = syncing_request().optional_if(true);
-            node.ask(Call::Syncing, &request, deadline, read_syncing).await.map_err(|_| NoAnswer)
+            node.ask(Call::Syncing, &request, deadline(), read_syncing).await.map_err(|_| NoAnswer)
         };
         let earlier = sync_report().await?;
         let request = heads::data_request(slot, CommitteeIndex(0)).optional_if(true);
-        let asking = node.ask(Call::AttestationData, &request, deadline, read_object::<AttestationData>);
+        let asking = node.ask(Call::AttestationData, &request, deadline(), read_object::<AttestationData>);
         let data = asking.await.ok().filter(|data| data.slot == slot).ok_or(NoAnswer)?;
         let later = sync_report().await?;
         if earlier.head_slot != later.head_slot {
@@ -92,8 +93,28 @@ impl LiveChains<'_> {
         }
         let root = data.beacon_block_root;
         // Data from a cache may vote for an earlier head.
-        let slot = self.supervision.heads.slot_of(root).unwrap_or(later.head_slot);
+        let slot = self.slot_known_to_others(node, root).await.unwrap_or(later.head_slot);
         self.note_head(node, before, Block { slot, root }, later.optimistic)
+    }
+
+    /// The slot of a block, if it was a head lately, or another node than `node` has it.
+    async fn slot_known_to_others(&self, node: &Node, root: Root) -> Option<Slot> {
+        if let Some(slot) = self.supervision.heads.slot_of(root) {
+            return Some(slot);
+        }
+        let request = heads::request(root).optional_if(true);
+        let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.of(Call::Header).total);
+        let others = self.members.nodes.iter().filter(|other| other.name != node.name);
+        let mut headers: FuturesUnordered<_> = others
+            .filter(|other| !other.health().is_lost() && !other.routes().is_late(Call::Header))
+            .map(|other| other.ask(Call::Header, &request, deadline, heads::read_header))
+            .collect();
+        while let Some(answer) = headers.next().await {
+            if let Ok(header) = answer {
+                return Some(header.slot);
+            }
+        }
+        None
     }
 
     /// Adds a verified head to a node's history, which ended in `before` when the node was asked.

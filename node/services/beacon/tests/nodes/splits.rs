@@ -184,7 +184,18 @@ fn header_faults() -> [Answer; 2] {
     [refusal(403, "not in your plan"), Answer::Never]
 }
 
-/// A pair whose first node shows its head only in attestation data. On a busy machine too, those are in time.
+const DATA_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// With these settings, attestation data are in time on a busy machine too.
+fn waiting_for_data(nodes: &[&FakeNode]) -> Settings {
+    let mut settings = probing(nodes);
+    settings.budgets.choice = DATA_TIMEOUT;
+    settings.budgets.data.total = DATA_TIMEOUT;
+    settings.budgets.common.hedge_delay = Duration::from_millis(300);
+    settings
+}
+
+/// A pair whose first node shows its head only in attestation data.
 async fn pair_without_headers(
     first_chain: Chain,
     spare: Chain,
@@ -193,11 +204,7 @@ async fn pair_without_headers(
     let first = FakeNode::start().await;
     follow_without_headers(&first, first_chain, fault);
     let spare = node_on(spare).await;
-    let mut settings = probing(&[&first, &spare]);
-    settings.budgets.choice = Duration::from_secs(5);
-    settings.budgets.data.total = Duration::from_secs(5);
-    settings.budgets.common.hedge_delay = Duration::from_millis(300);
-    let nodes = connect(&settings).await;
+    let nodes = connect(&waiting_for_data(&[&first, &spare])).await;
     (first, spare, nodes)
 }
 
@@ -244,6 +251,51 @@ async fn a_first_node_that_gives_only_attestation_data_and_dies_even_on_an_orpha
         stop(&nodes, &first).await;
         assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
     }
+}
+
+#[tokio::test]
+async fn a_first_node_that_gives_only_attestation_data_and_stalls_on_an_orphan_stops_no_spare() {
+    let fault = refusal(403, "not in your plan");
+    let without_13 = chain((11..=200).filter(|slot| *slot != 13));
+    let (first, spare, nodes) = pair_without_headers(chain([11]), without_13, &fault).await;
+    until_head_is_read(&first, 1).await;
+    // Its parent is never seen as a head.
+    follow_without_headers(&first, chain([11, 12, 13]), &fault);
+    until_head_is_read(&first, first.seen(PATH_DATA).len() + 1).await;
+    assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+}
+
+#[tokio::test]
+async fn attestation_data_that_lag_behind_the_first_nodes_sync_report_stop_no_spare() {
+    let first = FakeNode::start().await;
+    follow_without_headers(&first, chain([11, 12]), &refusal(403, "not in your plan"));
+    first.on(PATH_SYNCING, report(150, 0, &[]));
+    let spare = node_on(chain(11..=200)).await;
+    let nodes = connect(&waiting_for_data(&[&first, &spare])).await;
+    until_head_is_read(&first, 1).await;
+    assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+    stop(&nodes, &first).await;
+    assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
+}
+
+/// Each response is in time, but two sync reports and the data together take longer than one may.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_node_that_is_slow_with_everything_still_shows_its_branch() {
+    let fault = refusal(403, "not in your plan");
+    let (first, spare, nodes) = pair_without_headers(chain([15]), invalid(), &fault).await;
+    until_head_is_read(&first, 1).await;
+    let pause = || tokio::task::block_in_place(|| std::thread::sleep(DATA_TIMEOUT * 7 / 20));
+    let slow_data = move |seen: &Seen| {
+        pause();
+        data(&valid(), seen)
+    };
+    let slow_report = move |_: &Seen| {
+        pause();
+        report(20, 0, &[])
+    };
+    first.on(PATH_DATA, Answer::By(Arc::new(slow_data)));
+    first.on(PATH_SYNCING, Answer::By(Arc::new(slow_report)));
+    until_left_out(&nodes, &spare).await;
 }
 
 #[tokio::test]

@@ -4,6 +4,8 @@
 //! it sees just the same, and there its signature would complete a slashable pair. So no safe rule signs
 //! before the validator has been silent.
 
+use types::ValidatorIndex;
+
 use super::liveness::is_completed;
 use super::second_signer::START;
 use crate::scenario::{Client, Committee, Duty, Fault, Incident, Kind, Occasion, SLOT_MS, Scenario};
@@ -56,8 +58,9 @@ fn could_not_hear(world: &World, operator: u64, duty: &Duty) -> bool {
     if !breaks_silence(scenario, latest, duty) || signed().any(is_heard) {
         return false;
     }
+    let validator = ValidatorIndex(duty.validator);
     new_database(scenario, operator, duty).is_some_and(|start| latest.slot < start + START)
-        || hosts().any(|(host, _)| world.gossip.hides_signature(scenario.slot(latest.slot), host))
+        || hosts().any(|(host, _)| world.gossip.hides_signature(scenario.slot(latest.slot), validator, host))
 }
 
 /// The slot in which an operator's last watch before this duty opened. The Go node has none.

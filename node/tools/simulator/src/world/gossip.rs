@@ -7,7 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use types::{
     Decode, MsgType, PartialSignatureMessages, PartialSignatureType, QbftMessage, QbftMessageType,
-    RunnerRole, SignedSsvMessage, Slot,
+    RunnerRole, SignedSsvMessage, Slot, ValidatorIndex,
 };
 
 use super::{CLOCK_SPREAD, World, now_ms, with};
@@ -76,14 +76,15 @@ impl Gossip {
             .collect()
     }
 
-    /// Whether a traitor has signed a decided value of this slot, and its partial signature missed a host.
-    pub fn hides_signature(&self, slot: Slot, host: Host) -> bool {
+    /// Whether a traitor has signed a decided value of this slot for a validator, and its partial signature missed a host.
+    pub fn hides_signature(&self, slot: Slot, validator: ValidatorIndex, host: Host) -> bool {
         let hidden = self.messages.iter().filter(|it| !it.is_honest && it.reached & 1 << host == 0);
         hidden
             .filter_map(|message| SignedSsvMessage::from_ssz_bytes(&message.data).ok())
             .filter(|signed| signed.ssv_message.msg_type == MsgType::PartialSignature)
             .filter_map(|signed| PartialSignatureMessages::from_ssz_bytes(&signed.ssv_message.data).ok())
-            .any(|bundle| bundle.slot == slot && bundle.msg_type == PartialSignatureType::PostConsensus)
+            .filter(|bundle| bundle.slot == slot && bundle.msg_type == PartialSignatureType::PostConsensus)
+            .any(|bundle| bundle.messages.iter().any(|partial| partial.validator_index == validator))
     }
 
     /// A host's process has ended.
