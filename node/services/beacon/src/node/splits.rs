@@ -104,7 +104,7 @@ impl LiveChains<'_> {
         }
         let request = heads::request(root).optional_if(true);
         let deadline = self.deadline.min(Instant::now() + self.supervision.budgets.of(Call::Header).total);
-        let others = self.members.nodes.iter().filter(|other| other.name != node.name);
+        let others = self.members.nodes.iter().filter(|other| !std::ptr::eq(other.as_ref(), node));
         let mut headers: FuturesUnordered<_> = others
             .filter(|other| !other.health().is_lost() && !other.routes().is_late(Call::Header))
             .map(|other| other.ask(Call::Header, &request, deadline, heads::read_header))
