@@ -266,7 +266,8 @@ fn has_own_branch(day: &Scenario, from: i64, slot: i64) -> bool {
         !outages.into_iter().any(|ms| touches(ms, slot..slot + 2))
     };
     let was_seen = (0..=(began - 2).max(0)).any(|slot| is_watched(slot) && own_before(slot).len() >= 2);
-    // Without events and headers, a block that skips another looks like an orphan on which the node has stalled.
+    // Without events and headers, a block that skips another looks like an orphan on which the node has
+    // stalled.
     let has_events = !first.has_no_events && first.illness.symptom(Call::Events).is_none();
     let names_parent = has_events || first.illness.symptom(Call::Header).is_none();
     let skips = names_parent && own_before(began - 1).iter().any(|own| *own > from);

@@ -76,7 +76,8 @@ impl Gossip {
             .collect()
     }
 
-    /// Whether a traitor has signed a decided value of this slot for a validator, and its partial signature missed a host.
+    /// Whether a traitor has signed a decided value of this slot for a validator, and its partial signature
+    /// missed a host.
     pub fn hides_signature(&self, slot: Slot, validator: ValidatorIndex, host: Host) -> bool {
         let hidden = self.messages.iter().filter(|it| !it.is_honest && it.reached & 1 << host == 0);
         hidden
