@@ -28,7 +28,7 @@ pub fn id_slot(text: &[u8]) -> U256 {
 /// The text inside a wrapped key, as bytes: it need not be UTF-8, nor a key at all.
 ///
 /// # Errors
-/// The bytes are not one ABI-encoded dynamic value in whole words. The Go node decodes them as a call result,
+/// The bytes are not one ABI-encoded dynamic value in whole words. ssv 2.3 decodes them as a call result,
 /// which requires padding, and we must skip every operator that it skips.
 pub fn unwrap(wrapped: &[u8]) -> Result<Vec<u8>, Fault> {
     let value = read::values(&[ParamType::Bytes], wrapped)?.pop();

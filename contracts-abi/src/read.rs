@@ -1,4 +1,4 @@
-//! Reads ABI-encoded values strictly, by the rules of the Go node's decoder (go-ethereum `accounts/abi`).
+//! Reads ABI-encoded values strictly, by the rules of ssv 2.3's decoder (go-ethereum `accounts/abi`).
 //!
 //! Whether a `ValidatorAdded` event decodes decides whether it consumes a nonce, so all nodes must agree on
 //! that exactly. `ethers` differs: it truncates a number that is too big for its type, and reads a boolean of

@@ -1,4 +1,4 @@
-//! The node's counters since startup, exported under the Go node's metric names.
+//! The node's counters since startup, exported under ssv 2.3's metric names.
 
 use std::collections::BTreeMap;
 

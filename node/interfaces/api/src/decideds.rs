@@ -1,4 +1,4 @@
-//! `/v1/exporter/decideds` of the Go node: for each duty with a quorum of post-consensus signatures, who
+//! `/v1/exporter/decideds` of ssv 2.3: for each duty with a quorum of post-consensus signatures, who
 //! signed.
 
 use std::ops::RangeInclusive;

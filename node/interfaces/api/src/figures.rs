@@ -1,6 +1,6 @@
 //! The duty ledger's statistics as metrics.
 //!
-//! Metrics that the Go node also exports keep its names, labels and buckets (`ssv_runner_*`,
+//! Metrics that ssv 2.3 also exports keep its names, labels and buckets (`ssv_runner_*`,
 //! `ssv_validator_stage_*`), so dashboards serve both. Our own begin with `capstan_`. Every label comes from
 //! a closed set.
 
@@ -81,7 +81,7 @@ fn register_as_the_go_node_counts(registry: &mut Registry, figures: &Figures) {
     let help = "Duties started, by runner";
     counters(registry, "ssv_duty_scheduler_executions", help, started.chain(selections));
     let failed = figures.ended.iter().map(|(end, count)| {
-        // Like the Go node, skip builder registrations: its alert rules would otherwise fire on a relay
+        // Like ssv 2.3, skip builder registrations: its alert rules would otherwise fire on a relay
         // outage.
         let is_counted = end.reason.starts_with("submission_") && end.role != DutyRole::ValidatorRegistration;
         (role_name(end.role), if is_counted { *count } else { 0 })
@@ -119,7 +119,7 @@ fn register_times(registry: &mut Registry, figures: &Figures) {
     histograms(registry, "ssv_validator_stage_duration", "Duration of each consensus phase", rows);
 }
 
-/// The Go node's role label: the role's name without `_RUNNER`.
+/// ssv 2.3's role label: the role's name without `_RUNNER`.
 pub(crate) fn role(runner: RunnerRole) -> Label {
     ("ssv_runner_role", runner.name().trim_end_matches("_RUNNER").to_owned())
 }

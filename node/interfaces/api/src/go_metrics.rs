@@ -1,4 +1,4 @@
-//! Metrics of the Go node whose meaning is the same here, with its names and labels, so that its dashboards
+//! Metrics of ssv 2.3 whose meaning is the same here, with its names and labels, so that its dashboards
 //! and alerts serve both clients.
 
 use std::collections::BTreeMap;
@@ -109,7 +109,7 @@ impl Submissions {
     }
 }
 
-/// As in the Go node, the status counts overlap.
+/// As in ssv 2.3, the status counts overlap.
 fn register_validators(registry: &mut Registry, status: &Status) {
     let of = |state: &str| count(status.validators.by_state.get(state).copied().unwrap_or(0));
     let rows = [

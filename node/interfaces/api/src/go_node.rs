@@ -1,4 +1,4 @@
-//! The Go node's `/v1/node/...` routes, with its names and formats, so that existing tools work with both
+//! ssv 2.5's `/v1/node/...` routes, with its names and formats, so that existing tools work with both
 //! clients.
 
 use journal::DutyRole;
@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::peers::{Peer, Peers};
 
-/// Minimum for a healthy node, as in the Go node.
+/// Minimum for a healthy node, as in ssv 2.5.
 const ENOUGH_PEERS: usize = 20;
 /// Fewer inbound connections usually mean that the port is unreachable.
 const ENOUGH_INBOUND: usize = 4;
@@ -69,7 +69,7 @@ pub(crate) struct PeerAnswer {
     version: String,
 }
 
-/// The Go node's name of a beacon role.
+/// ssv 2.5's name of a beacon role.
 pub(crate) fn role_name(role: DutyRole) -> String {
     role.name().to_uppercase()
 }

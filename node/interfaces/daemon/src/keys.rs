@@ -8,7 +8,7 @@ pub mod password;
 pub(crate) const NO_FILE: &str =
     "is a key, but a file path is expected: put the key in a file and give its path";
 
-/// Whether a key file's name is really a key, in a form that the Go node takes: PEM, PEM in base64, JSON or
+/// Whether a key file's name is really a key, in a form that ssv 2.3 takes: PEM, PEM in base64, JSON or
 /// hex.
 pub(crate) fn is_key_itself(name: &str) -> bool {
     let digits = name.trim_start_matches("0x");

@@ -1,6 +1,6 @@
 //! The messages that members of a ceremony send each other, each signed with its author's per-ceremony key.
 //!
-//! JSON with the names and indentation of `ssv-dkg`; hashes and signatures as in
+//! JSON with the names and indentation of `ssv-dkg` 3.1; hashes and signatures as in
 //! `kyber share/dkg/structs.go`. On the wire an operator is an index: its id minus one.
 
 use base64::Engine;
@@ -273,7 +273,7 @@ fn decode_base64<const N: usize>(text: Option<String>, name: &'static str) -> Re
     bytes.and_then(|bytes| bytes.try_into().ok()).ok_or(BundleError::Field(name))
 }
 
-/// Encodes JSON with a one-space indent, as `ssv-dkg` does. These types cannot fail to serialize.
+/// Encodes JSON with a one-space indent, as `ssv-dkg` 3.1 does. These types cannot fail to serialize.
 fn encode_json(value: &impl Serialize) -> Vec<u8> {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(b" ");

@@ -378,7 +378,7 @@ impl Ceremony {
 
 /// The weight of each dealer's polynomial, in ascending order of dealers.
 ///
-/// For a new key the polynomials are added. In a reshare they are interpolated, and as in `ssv-dkg`
+/// For a new key the polynomials are added. In a reshare they are interpolated, and as in `ssv-dkg` 3.1
 /// (`kyber share/poly.go`, `xyScalar`) only the first quorum of the old committee counts: all must use the
 /// same quorum, or their shares lie on different polynomials.
 pub(crate) fn weights(dealers: &[OperatorId], old: Option<&Committee>) -> Option<Vec<Scalar>> {

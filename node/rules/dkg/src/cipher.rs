@@ -77,7 +77,7 @@ mod tests {
         [8, 16, 24].iter().fold(limb(0), |sum, at| sum.times(shift).plus(limb(*at)))
     }
 
-    /// Computed with other libraries by the rules of `ssv-dkg`.
+    /// Computed with other libraries by the rules of `ssv-dkg` 3.1.
     #[test]
     fn a_published_deal() {
         let receiver = SecretKey::from_scalar(scalar("receiver")).unwrap();

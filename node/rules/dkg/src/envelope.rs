@@ -76,8 +76,8 @@ impl Signer {
         self.seal(Transport { kind, identifier, data, version: self.version.clone() })
     }
 
-    /// Re-signs our message with another version, as `ssv-dkg` accepts only its own. The ceremony id stays
-    /// the same.
+    /// Re-signs our message with another version, as `ssv-dkg` 3.1 accepts only its own. The ceremony id
+    /// stays the same.
     ///
     /// # Errors
     /// [`RsaError::Library`], also for a malformed `body`.

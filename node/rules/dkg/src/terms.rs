@@ -132,7 +132,8 @@ impl Terms {
         Ok(())
     }
 
-    /// Whether the deposit is too small to activate a validator by itself. `ssv-dkg` refuses to sign those.
+    /// Whether the deposit is too small to activate a validator by itself. `ssv-dkg` 3.1 refuses to sign
+    /// those.
     #[must_use]
     pub const fn is_partial(&self) -> bool {
         self.amount < LEAST_STAKE

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Upper bounds of the buckets, in microseconds. As in the Go node, so that one dashboard serves both.
+/// Upper bounds of the buckets, in microseconds. As in ssv 2.5, so that one dashboard serves both.
 pub const BUCKETS_MICROS: [u64; 16] = [
     0, 1_000, 5_000, 10_000, 25_000, 50_000, 75_000, 100_000, 250_000, 500_000, 750_000, 1_000_000,
     2_500_000, 5_000_000, 7_500_000, 10_000_000,

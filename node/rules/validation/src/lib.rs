@@ -1,6 +1,6 @@
 //! Gossip validation: accept, ignore or reject a message.
 //!
-//! The Go node's rules run in order, up to the first that fails, without changing any state:
+//! ssv 2.3's rules run in order, up to the first that fails, without changing any state:
 //! [`Context::examine`] decodes a message and applies the stateless rules, [`Examined::judge`] the rest, such
 //! as duplicate checks. The result is a [`Candidate`]: the decoded message, the RSA signatures still to
 //! verify (by the caller, on its crypto pool) and an [`Update`] of the seen state. The caller calls
@@ -16,7 +16,7 @@
 //!   (the caller)      RSA                                          56, 76
 //! ```
 //!
-//! The numbers count the Go node's rules (ssv `message/validation`) in order. Each [`Refusal`] carries its
+//! The numbers count ssv 2.3's rules (`message/validation`) in order. Each [`Refusal`] carries its
 //! numbers, and [`Refusal::verdict`] is the whole policy. This crate's `RULES.md` lists them all. Order
 //! matters: a message that breaks two rules must get the same verdict as in other implementations. Rules that
 //! no received message can break have no refusal: an absent message (4, 14), a registry that fails to answer
@@ -30,15 +30,15 @@
 //! * A second version of a step is not relayed, from any peer: nodes that reject it would blame us. Nobody is
 //!   penalised for it (node/decisions/0054).
 //! * Fork: domain, role, topic, leader and limits follow the fork of the message's own slot
-//!   (`SIPs sips/network_topics_minhash.md`); the Go node's branches use the wall clock. A message whose
+//!   (`SIPs sips/network_topics_minhash.md`); the branches of ssv 2.3 use the wall clock. A message whose
 //!   content does not decode has no slot and is judged under the fork of its receive time until rule 30 or 58
 //!   refuses it.
-//! * Partial signatures of a committee role may name validators outside the committee, as in the Go node. The
+//! * Partial signatures of a committee role may name validators outside the committee, as in ssv 2.3. The
 //!   SIP would ignore them, but a registry that lags by a block would then silence its own committee.
-//! * An accepted message is remembered for two epochs and four slots; the Go node forgets a forwarder's
+//! * An accepted message is remembered for two epochs and four slots; ssv 2.3 forgets a forwarder's
 //!   message ID an epoch and two slots after its last access. Only messages that are never late
 //!   (registrations, exits) live so long.
-//! * Boole's partial signatures may be as large as its types allow; a branch of the Go node kept the smaller
+//! * Boole's partial signatures may be as large as its types allow; a branch of ssv 2.3 kept the smaller
 //!   limit.
 //!
 //! Source: `ssv message/validation`.

@@ -1,8 +1,8 @@
 //! The reasons to refuse a message; `verdict` maps each to a verdict.
 //!
-//! Each refusal stands for one or more rules of the Go node (ssv `message/validation`), numbered in order.
+//! Each refusal stands for one or more rules of ssv 2.3 (`message/validation`), numbered in order.
 //! Both SSV forks, and slots of the beacon chain's Gloas fork, have the same rules in the same order, though
-//! some differ in content. The texts are the Go node's metric labels, which dashboards count by. This crate's
+//! some differ in content. The texts are ssv 2.3's metric labels, which dashboards count by. This crate's
 //! `RULES.md` is generated from this table.
 
 /// A result whose error is a [`Refusal`], unless another is named.
@@ -11,7 +11,7 @@ pub(crate) type Result<T, E = Refusal> = std::result::Result<T, E>;
 /// A validation rule, and what breaks it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// Its number in the Go node's order.
+    /// Its number in ssv 2.3's order.
     pub number: u8,
     /// When a message breaks it. Figures are those of the main network.
     pub when: &'static str,

@@ -1,9 +1,9 @@
 //! Decides whether a refusal penalises the forwarding peers.
 //!
 //! **Deviation.** Nodes read the registry contract seconds apart, or hours apart after downtime. So a refusal
-//! that a newer or older registry explains is ignored where the Go node rejects (node/decisions/0050). So is
+//! that a newer or older registry explains is ignored where ssv 2.3 rejects (node/decisions/0050). So is
 //! equivocation: a peer that forwards one version cannot know of the other (node/decisions/0054). And so is a
-//! message that one release of the Go node rejects and another relays (node/decisions/0149).
+//! message that one release of ssv, from 2.3 to 3.0, rejects and another relays (node/decisions/0149).
 
 use types::RunnerRole;
 
@@ -52,7 +52,7 @@ impl Refusal {
         )
     }
 
-    /// Whether some release of the Go node relays the message. Later ones allow Boole's size of partial
+    /// Whether ssv relays the message in a release from 2.3 to 3.0. Later ones allow Boole's size of partial
     /// signatures in every fork, and pre-Gloas ones accept registrations at any slot.
     const fn depends_on_release(self, role: RunnerRole) -> bool {
         matches!(

@@ -30,7 +30,7 @@ fn says(failure: &Failure, words: &str) -> bool {
 }
 
 fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
-    // ssv-dkg does not always give a reason.
+    // ssv-dkg 3.1 does not always give a reason.
     let is_unexplained =
         says(failure, FAILED) || failure.faults.iter().any(|(_, fault)| *fault == Fault::Failed);
     if terms.is_partial() && (says(failure, "amount") || is_unexplained) {

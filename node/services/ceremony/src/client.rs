@@ -23,7 +23,7 @@ use crate::usage;
 
 /// Timeout of a request with an immediate response.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
-/// Timeout for a ceremony's result: `ssv-dkg` needs at least twenty seconds, and gives up after sixty.
+/// Timeout for a ceremony's result: `ssv-dkg` 3.1 needs at least twenty seconds, and gives up after sixty.
 pub(crate) const RESULT_TIMEOUT: Duration = Duration::from_secs(65);
 /// Upload rate assumed for timeouts: a request for a hundred validators has megabytes, and goes to all
 /// operators over one link.
@@ -44,7 +44,7 @@ pub struct Operators {
     known: BTreeMap<OperatorId, (Member, Url)>,
 }
 
-/// An operator as `operators_info.json` of `ssv-dkg` has it.
+/// An operator as `operators_info.json` of `ssv-dkg` 3.1 has it.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Entry {
     /// Its id.

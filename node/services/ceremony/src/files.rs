@@ -1,4 +1,4 @@
-//! A ceremony's output, laid out as by `ssv-dkg`: a directory with three files for each validator. With
+//! A ceremony's output, laid out as by `ssv-dkg` 3.1: a directory with three files for each validator. With
 //! several validators, the top directory also has these three files for all of them.
 
 use std::fs::{self, File};

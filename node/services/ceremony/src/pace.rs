@@ -1,7 +1,7 @@
 //! Limits on concurrent ceremonies, and diagnosis of failures caused by overload.
 //!
-//! An `ssv-dkg` operator complains about every deal that it has not seen ten seconds after it got the keys.
-//! So a slow machine makes honest operators accuse each other.
+//! An `ssv-dkg` 3.1 operator complains about every deal that it has not seen ten seconds after it got the
+//! keys. So a slow machine makes honest operators accuse each other.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use dkg::fault::{Failure, Fault};
 use dkg::refusal::Refusal;
 use types::OperatorId;
 
-/// Default number of concurrent ceremonies, the same as for an `ssv-dkg` initiator.
+/// Default number of concurrent ceremonies, the same as for an `ssv-dkg` 3.1 initiator.
 pub const AT_ONCE: u8 = 20;
 /// Max ceremonies in the deal round at once. The others wait before any operator's timer starts, so a slow
 /// machine only delays them.
@@ -19,9 +19,9 @@ pub(crate) const DEALING_AT_ONCE: usize = 4;
 pub(crate) const TRIES: u32 = 3;
 /// One in this many concurrent ceremonies may be a retry: overload may have caused the failure.
 pub(crate) const CEREMONIES_PER_RETRY: usize = 4;
-/// How long `ssv-dkg` waits for deals.
+/// How long `ssv-dkg` 3.1 waits for deals.
 const DEAL_TIMEOUT: Duration = Duration::from_secs(10);
-/// Errors of `ssv-dkg` for an abandoned ceremony.
+/// Errors of `ssv-dkg` 3.1 for an abandoned ceremony.
 const GIVEN_UP: [&str; 2] = ["timed out", "instance that I don't have"];
 const TOO_SLOW: &str = "too slow";
 

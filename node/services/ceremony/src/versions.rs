@@ -1,5 +1,5 @@
-//! Chooses the protocol version to announce. `ssv-dkg` refuses every version but its own, even a compatible
-//! one.
+//! Chooses the protocol version to announce. `ssv-dkg` 3.1 refuses every version but its own, even a
+//! compatible one.
 
 use std::collections::BTreeMap;
 
@@ -53,8 +53,8 @@ impl Versions {
         self.reported.get(&id).filter(|own| are_compatible(own, &self.announced)).unwrap_or(&self.announced)
     }
 
-    /// Returns the version that an operator's refusal asks for, if compatible. `ssv-dkg` ignores pings while
-    /// its execution client hangs, but still generates keys.
+    /// Returns the version that an operator's refusal asks for, if compatible. `ssv-dkg` 3.1 ignores pings
+    /// while its execution client hangs, but still generates keys.
     pub(crate) fn wanted_by<'r>(&self, refusal: &'r str) -> Option<&'r str> {
         let (_, reason) = refusal.split_once("wrong version: ")?;
         let (asked, rest) = match reason.strip_prefix("operator runs ") {

@@ -47,7 +47,7 @@ pub fn take_login(url: &mut Url) -> Option<Zeroizing<String>> {
     Some(header)
 }
 
-/// Splits a list of URLs. The Go node separates them by `;`, other programs by commas or spaces.
+/// Splits a list of URLs. ssv 2.5 separates them by `;`, other programs by commas or spaces.
 ///
 /// # Errors
 /// A part of a password could be taken for a host. The error does not quote it.

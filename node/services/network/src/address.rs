@@ -145,7 +145,7 @@ pub struct Place {
     pub port: u16,
 }
 
-/// A peer that is always dialled and never trimmed. Written as a multiaddress, as for the Go node.
+/// A peer that is always dialled and never trimmed. Written as a multiaddress, as for ssv 2.3.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub struct TrustedPeer {

@@ -63,7 +63,7 @@ pub struct NetworkConfig {
 /// Ban duration for a peer that we disconnected for misbehaviour or lack of room.
 pub const BARRED: Duration = Duration::from_secs(30 * 60);
 
-/// How long a connection may lack a gossip stream. The Go node opens one again within a second, or never.
+/// How long a connection may lack a gossip stream. ssv 2.5 opens one again within a second, or never.
 pub const STREAM_WAIT: Duration = Duration::from_secs(10);
 
 /// Target peer count of a temporary identity, before the extra peers for each subnet.

@@ -8,7 +8,7 @@ types::named_enum! {
     pub enum DropReason {
         /// An incoming message carried a signature; the forwarder was penalised.
         SignaturePresent => "signature_present",
-        /// An incoming message had no author that the Go node can parse, before Glamsterdam: it was used, but
+        /// An incoming message had no author that ssv 2.5 can parse, before Glamsterdam: it was used, but
         /// this copy is not relayed.
         AuthorMissing => "author_missing",
         /// The consumer's event queue was full: the message was ignored and is not relayed.

@@ -1,7 +1,7 @@
 //! Allocation-free protobuf parsing, and encoding.
 //!
 //! Go peers relay unknown fields, so any input that one of their decoders accepts must parse here, with the
-//! same result: gogo's in the Go node, Google's in newer versions of go-libp2p-pubsub.
+//! same result: gogo's in ssv 2.5, Google's in newer versions of go-libp2p-pubsub.
 //! `node/decisions/0148-what-go-accepts.md` has their differences.
 
 /// Max bytes of a varint.

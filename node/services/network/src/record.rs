@@ -2,9 +2,9 @@
 //!
 //! Besides the standard entries it carries `ssv` (true), `domaintype` and `next_domaintype` (4 bytes) and
 //! `subnets` (16 bytes). The next domain is that of the next scheduled fork; with none scheduled, as on every
-//! public network, it is the current one, as the Go node publishes it. After a fork the Go node keeps the old
+//! public network, it is the current one, as ssv 2.3 publishes it. After a fork ssv 2.5 keeps the old
 //! domain in `domaintype` and has the active one in `next_domaintype`, so a peer's record may have ours in
-//! either. We write it into both, which the Go node and Anchor accept. Source: ssv
+//! either. We write it into both, which ssv 2.5 and Anchor 1.5 accept. Source: ssv
 //! `network/records/entries.go`. Our own addition is `tmp` (true), in the ENR of a temporary identity used
 //! for one search; other clients ignore it.
 
@@ -171,7 +171,7 @@ pub(crate) fn peer_id(enr: &Enr) -> Option<PeerId> {
     }
 }
 
-/// A node's TCP addresses, IPv4 first. Without `tcp6`, the `tcp` port serves both (EIP-778); the Go node
+/// A node's TCP addresses, IPv4 first. Without `tcp6`, the `tcp` port serves both (EIP-778); ssv 2.5
 /// writes only `tcp`.
 pub(crate) fn tcp_sockets(enr: &Enr) -> impl Iterator<Item = SocketAddr> + use<> {
     let v4 = enr.ip4().zip(enr.tcp4()).map(SocketAddr::from);

@@ -159,7 +159,7 @@ async fn spawn_on_own_thread(service: Box<Service>) -> std::io::Result<tokio::ru
     outcome.await.map_err(std::io::Error::other)?
 }
 
-/// Our identify agent string, in the form of the Go node's `SSV-Node:<version>`.
+/// Our identify agent string, in the form of ssv 2.5's `SSV-Node:<version>`.
 fn agent_string(version: &str) -> String {
     version.replace('/', ":")
 }

@@ -36,14 +36,14 @@
 //! 10. What was read under other rules is read again beside the duties. Only our shares whose registration
 //!     may have the wrong layout wait for that.
 //!
-//! # Deviations from the Go node
+//! # Deviations from ssv 2.3
 //!
-//! * A validator whose share for us does not decrypt is stored like any other and marked; the Go node of that
+//! * A validator whose share for us does not decrypt is stored like any other and marked; ssv 2.3 as that
 //!   one operator does not know the validator, so it would accept a registration that all others refuse. We
 //!   have no duties for it either way, and the digest stays equal.
 //! * A cluster's liquidation state also follows the tuple of a migration, deposit, withdrawal or balance
-//!   report; the Go node uses only two events.
-//! * An operator that was removed from the registry stops at once; the Go node goes on until its next start.
+//!   report; ssv 2.3 uses only two events.
+//! * An operator that was removed from the registry stops at once; ssv 2.3 goes on until its next start.
 //! * Reorgs within the last [`UNDO_BLOCKS`] blocks are undone; for deeper ones the new branch is synced
 //!   beside the live state, and then replaces it.
 //! * Contract address and chain id are stored and compared, not the network's name alone.

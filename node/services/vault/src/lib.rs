@@ -50,11 +50,11 @@
 //! share's public key, since the share is what signs (ssv `ssvsigner/ekm`). A validator's new share starts
 //! with the watermarks of its earlier ones.
 //!
-//! # Deviations from the Go node
+//! # Deviations from ssv 2.3
 //!
-//! * Watermarks survive the removal of a validator. The Go node deletes them, and relies on the watermark
+//! * Watermarks survive the removal of a validator. ssv 2.3 deletes them, and relies on the watermark
 //!   floor when the validator is added again.
-//! * The same attestation may be signed again, as EIP-3076 allows. The Go node refuses it.
+//! * The same attestation may be signed again, as EIP-3076 allows. ssv 2.3 refuses it.
 //! * The source floor follows the justified epoch of a synced beacon node; [`floor`] shows why that is safe.
 
 mod arming;

@@ -63,7 +63,7 @@ pub const FAST_PROCESSOR_1000: Goal =
     time("overhead a slot, 1,000 validators, fast arithmetic", AtMost(222.0), SIGNATURES, 0);
 /// `committee`: the mean resident set.
 pub const MEMORY_1000: Goal = amount("memory, 1,000 validators", AtMost(80.0), " MiB", 0);
-/// `committee`: a third less than the Go node's 399 KiB.
+/// `committee`: a third less than ssv 2.3's 399 KiB.
 pub const SENT_1000: Goal = amount("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
 /// `committee`: from the head event to the submission of attestations, the median of all nodes and slots.
 pub const VOTE_DELAY_1000: Goal = time("attestation delay, 1,000 validators", AtMost(177.0), SIGNATURES, 0);

@@ -1,4 +1,4 @@
-//! Parameters in the JSON body of a GET. The Go node reads them there, and Commit-Boost sends them so.
+//! Parameters in the JSON body of a GET. ssv 2.3 reads them there, and Commit-Boost sends them so.
 
 use serde_json::{Map, Value};
 

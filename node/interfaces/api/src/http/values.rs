@@ -1,4 +1,4 @@
-//! Filter values in the format of the Go node's API: hex with or without `0x`, comma-separated lists.
+//! Filter values in the format of ssv 2.3's API: hex with or without `0x`, comma-separated lists.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -270,7 +270,7 @@ async fn a_fork_that_the_node_cannot_follow_is_in_the_status_and_the_metrics() {
     assert_eq!(status.forks, [fork()]);
 }
 
-/// The Go node's names and labels where it has them (`ssv` observability).
+/// ssv 2.3's names and labels where it has them (`ssv` observability).
 #[tokio::test]
 async fn the_figures_of_the_ledger_are_metrics() {
     let (_, text) = get(format!("{}/metrics", start().await)).await;

@@ -9,7 +9,7 @@ use types::text::printable;
 
 use super::{Client, RunningNode};
 
-/// Anchor lists the committees of the whole network.
+/// Anchor 1.5 lists the committees of the whole network.
 const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// Maximum differences listed per side.
 const MAX_LISTED: usize = 10;
@@ -118,7 +118,7 @@ fn compare_by_key(ours: &[Validator], theirs: &[GoValidator]) -> Comparison {
     Comparison::of(&here.collect(), &there.collect())
 }
 
-/// Anchor reports neither liquidations nor validators without an index, so those are left out.
+/// Anchor 1.5 reports neither liquidations nor validators without an index, so those are left out.
 fn compare_by_index(ours: &[Validator], theirs: &[AnchorCommittee], operator: OperatorId) -> Comparison {
     let liquidated: BTreeSet<_> =
         ours.iter().filter(|one| one.liquidated).filter_map(|one| one.index).collect();

@@ -149,9 +149,9 @@ fn forwarding_urgency(role: RunnerRole, kind: MessageKind, is_own: bool) -> Urge
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // Forward a committee's batched selection proofs with medium urgency. The Go node sends them as late
-        // as a third into the slot, which leaves less time until aggregation. This costs little, since each
-        // operator sends only one batch.
+        // Forward a committee's batched selection proofs with medium urgency. The Boole branch of ssv 2.3
+        // sends them as late as a third into the slot, which leaves less time until aggregation. This costs
+        // little, since each operator sends only one batch.
         (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
         // Forwarding selection proofs is not urgent: they are sent at the start of the slot, but not needed
         // until two thirds into it.

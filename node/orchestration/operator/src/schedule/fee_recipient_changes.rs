@@ -2,7 +2,7 @@
 //! builders are due.
 //!
 //! * All operators use the same duty slot: four slots after the event's block
-//!   (`operator/duties/validator_registration.go` of the Go node). The duty starts in that slot or the first
+//!   (`operator/duties/validator_registration.go` of ssv 2.3). The duty starts in that slot or the first
 //!   one after it.
 //! * Registrations are built from the [`crate::RegistrySnapshot`], the registry snapshot, so a change waits
 //!   until the snapshot includes the change's block. Otherwise the previous recipient would be signed.

@@ -1,7 +1,7 @@
 //! Plans the duties of a slot by committee, as a pure function of cached data: no clock and no requests.
 //!
 //! The plan omits validators whose cluster is liquidated or that are not active on the beacon chain
-//! (`protocol/v2/types/ssvshare.go` of the Go node).
+//! (`protocol/v2/types/ssvshare.go` of ssv 2.3).
 //!
 //! After a registration, restore or takeover, slashing protection does not yet let a key share sign. Its
 //! attestations and blocks are then [followed](crate::committee::duties::followed), since the other operators
@@ -390,7 +390,7 @@ impl PlanInputs<'_> {
     }
 
     /// Plans the periodic builder registrations: each validator registers once every ten epochs, in a slot
-    /// derived from its validator index. As in the Go node, only validators that will be active in ten epochs
+    /// derived from its validator index. As in ssv 2.3, only validators that will be active in ten epochs
     /// do so (`operator/duties/validator_registration.go`).
     fn add_registrations(&self, slot: Slot, plans: &mut PlansByCommittee) {
         for (own, index) in self.validators_to_register(slot) {
@@ -426,7 +426,7 @@ impl PlanInputs<'_> {
     }
 
     /// Plans one validator registration for duty slot `slot`. Does nothing from Gloas on, where proposer
-    /// preferences replace registrations. As in the Go node, it uses the gas limit that applies in the
+    /// preferences replace registrations. As in ssv 2.3, it uses the gas limit that applies in the
     /// current slot `now`, not in `slot`.
     fn add_registration(
         &self,

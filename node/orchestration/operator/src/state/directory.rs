@@ -145,7 +145,7 @@ impl RegistrySnapshot {
     }
 
     /// Returns the gossip subnets of our committees in `fork`. A node without committees still joins one
-    /// subnet, so that it has peers and relays messages from the start. The Go node picks that subnet at
+    /// subnet, so that it has peers and relays messages from the start. ssv 2.3 picks that subnet at
     /// random (`operator/node.go`). We derive it from our operator id, so that it stays the same across
     /// restarts.
     pub(crate) fn subnets(&self, fork: SsvFork) -> BTreeSet<SubnetId> {

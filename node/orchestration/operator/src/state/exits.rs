@@ -7,7 +7,7 @@
 //!   past the event's block ([`crate::ShareLoader`]). The notification received here only prompts a read of
 //!   the database.
 //! * All operators use the same duty slot: four slots after the event's block
-//!   (`operator/duties/voluntary_exit.go` of the Go node). After a restart, the duty starts again with that
+//!   (`operator/duties/voluntary_exit.go` of ssv 2.3). After a restart, the duty starts again with that
 //!   slot.
 //! * A request is done when a beacon node accepts the exit, or when the exit appears on chain
 //!   ([`crate::schedule::exits`]). The other operators may have completed it without us, and will not resend

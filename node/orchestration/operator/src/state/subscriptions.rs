@@ -161,7 +161,7 @@ mod tests {
         let mut directory = directory(0);
         assert!(subscriptions.topics(&directory).is_empty(), "not registered");
         directory.operator = Some(OperatorId(1));
-        // The worked figure of the Go node's hash of operator 1 in Boole, and that of its committee of one in
+        // The worked figure of the hash of operator 1 in Boole, and that of its committee of one in
         // Alan.
         let alone = CommitteeId::of(&[OperatorId(1)]);
         let expected =

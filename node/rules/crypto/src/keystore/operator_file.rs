@@ -5,7 +5,7 @@
 //!
 //! | Content | What it is |
 //! |---|---|
-//! | JSON with `pubkey` | the Go node's `encrypted_private_key.json` |
+//! | JSON with `pubkey` | ssv 2.5's `encrypted_private_key.json` |
 //! | JSON with `pubKey`, or without either | older files |
 //! | `-----BEGIN ...` | PEM text |
 //! | base64 | the configuration form, base64 of the PEM text |

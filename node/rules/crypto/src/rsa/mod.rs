@@ -48,7 +48,7 @@ pub enum RsaError {
     /// An RSA key of the wrong size.
     #[error("the key has {0} bits; operator keys have 2048, or 2041 at the least")]
     Size(usize),
-    /// The exponent is invalid for RSA, or the Go node does not accept it.
+    /// The exponent is invalid for RSA, or ssv 2.3 does not accept it.
     #[error("the key's exponent is not an odd number from 3 to 2^63 - 1")]
     Exponent,
     /// The library could not generate, sign or encrypt (out of memory or entropy).

@@ -1,8 +1,8 @@
-//! Keys that are not the usual one, against OpenSSL and the Go node.
+//! Keys that are not the usual one, against OpenSSL and ssv 2.3.
 //!
 //! OpenSSL's command line made each file of `fixtures/unusual`: a key for this test alone, then the
 //! fingerprint, two signatures of [`MESSAGE`] and the encryption of [`SHARE`]. `fixtures/registered.txt` has
-//! what the Go node made of texts of one key.
+//! what ssv 2.3 made of texts of one key.
 
 use super::private_key::Engine;
 use super::tests::{MESSAGE, PRIVATE, PUBLIC, SHARE, SIGNATURE, share};

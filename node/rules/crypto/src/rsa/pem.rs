@@ -55,7 +55,7 @@ pub(super) fn unwrap(text: &str) -> Result<(&str, Zeroizing<Vec<u8>>), RsaError>
     Ok((label, decode(body, b" \t\r\n\x0c").ok_or(RsaError::Pem)?))
 }
 
-/// Extracts a registered key's DER, where all releases of the Go node agree on it. Stricter than [`unwrap`]
+/// Extracts a registered key's DER, where ssv 2.3 to 2.5 agree on it. Stricter than [`unwrap`]
 /// on purpose: a node that parses a different key from a text than its peers do rejects the messages they
 /// relay, and is rejected by them.
 ///

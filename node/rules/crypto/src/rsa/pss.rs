@@ -1,6 +1,6 @@
 //! RSASSA-PSS with SHA-256, with which the members of a key ceremony sign their messages and their proofs.
 //!
-//! `ssv-dkg` signs with the longest salt that fits (222 bytes) and accepts any. `aws-lc-rs` supports only
+//! `ssv-dkg` 3.1 signs with the longest salt that fits (222 bytes) and accepts any. `aws-lc-rs` supports only
 //! 32-byte salts, so verification is done here: the public operation in `crypto-bigint`, and the encoding of
 //! RFC 8017, section 9.1.2. It involves no secret.
 

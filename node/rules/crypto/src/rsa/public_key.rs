@@ -56,7 +56,7 @@ impl OperatorPublicKey {
         Self::from_der(&pem::unwrap(text)?.1)
     }
 
-    /// Parses a key as registered in the contract, as the Go node does. Use only this function for such keys.
+    /// Parses a key as registered in the contract, as ssv 2.3 does. Use only this function for such keys.
     ///
     /// # Errors
     /// [`RsaError`].

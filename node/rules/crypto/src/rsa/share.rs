@@ -1,7 +1,7 @@
 //! Key shares encrypted to an operator.
 //!
-//! The plaintext is text: the share as hex digits, which ssv-keys writes with `0x` (66 bytes) and ssv-dkg
-//! without (64 bytes). The Go node reads it as a number, and so do we: either letter case, leading zeros
+//! The plaintext is text: the share as hex digits, which ssv-keys writes with `0x` (66 bytes) and ssv-dkg 3.1
+//! without (64 bytes). ssv 2.3 reads it as a number, and so do we: either letter case, leading zeros
 //! dropped, a minus sign, white space before it and anything after the next white space. Only the registered
 //! public key says whether it is the share.
 

@@ -1,4 +1,4 @@
-//! Private keys that the Go node accepts and `aws-lc-rs` refuses: a modulus below 2,048 bits, more than two
+//! Private keys that ssv 2.3 accepts and `aws-lc-rs` refuses: a modulus below 2,048 bits, more than two
 //! primes, or no values for the Chinese remainder theorem.
 //!
 //! The exponentiation is that of `crypto-bigint`, whose time and addresses depend on neither base nor

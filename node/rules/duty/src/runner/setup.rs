@@ -127,7 +127,7 @@ impl DutySpec {
 /// returned it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposalForm {
-    /// Always propose the block blinded, as SSV's Go node does.
+    /// Always propose the block blinded, as ssv 2.5 does.
     Blinded,
     /// Propose the block as the beacon node returned it, full or blinded, as ssv-spec does.
     AsFetched,

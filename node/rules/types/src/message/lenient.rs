@@ -1,7 +1,7 @@
-//! Decodes consensus data as the Go node does. Its decoder, fastssz, accepts four zero bytes as an empty list
+//! Decodes consensus data as ssv 2.3 does. Its decoder, fastssz, accepts four zero bytes as an empty list
 //! of byte strings, which SSZ forbids.
 //!
-//! Go nodes count and relay such a message, so we must too (node/decisions/0149). Operators sign the bytes,
+//! ssv 2.3 counts and relays such a message, so we must too (node/decisions/0149). Operators sign the bytes,
 //! which are kept as received: nobody else can make the second encoding. The outer message stays strict,
 //! since it is rejected without signatures anyway.
 

@@ -1,4 +1,4 @@
-//! Gossip size limits, as the Go node derives them (`ssv message/validation/const.go`).
+//! Gossip size limits, as ssv 2.5 derives them (`ssv message/validation/const.go`).
 
 use super::SlotForks;
 use crate::role::SsvFork;
@@ -12,7 +12,7 @@ pub struct GossipLimits {
     pub max_partial_signatures_len: usize,
 }
 
-/// Adds the Go node's encoding allowance: 5 % and 4 bytes.
+/// Adds ssv 2.5's encoding allowance: 5 % and 4 bytes.
 const fn with_overhead(len: usize) -> usize {
     len.saturating_add(len / 20).saturating_add(4)
 }
@@ -29,7 +29,7 @@ const SIGNED: usize = (SIGNERS * RSA_SIGNATURE + SIGNERS * 8 + 8 + MESSAGE_ID)
     .saturating_add(CONSENSUS)
     .saturating_add(crate::message::MAX_FULL_DATA_LEN);
 
-// The figures of the Go node.
+// The figures of ssv 2.5.
 const _: () = assert!(CONSENSUS == 740_506);
 const _: () = assert!(PARTIAL_SIGNATURES_ALAN == 151_220);
 const _: () = assert!(PARTIAL_SIGNATURES_GLOAS == 763_278);
@@ -40,7 +40,7 @@ impl GossipLimits {
     pub const MAX_MESSAGE_LEN: usize = with_overhead(SIGNED);
 
     /// The limits under these forks. Boole and Gloas raised the number of partial signatures, and so the size
-    /// limit. For Boole the larger limit applies, although an early branch of the Go node kept the smaller.
+    /// limit. For Boole the larger limit applies, although a branch of ssv 2.3 kept the smaller.
     #[must_use]
     pub const fn of(forks: SlotForks) -> Self {
         let max_partial_signatures_len = match (forks.beacon.is_gloas(), forks.ssv) {

@@ -71,7 +71,7 @@ pub fn signed_message(bytes: &[u8]) -> Fits {
 }
 
 pub fn qbft_message(bytes: &[u8]) -> Fits {
-    // An empty list of justifications may be four zero bytes, as in the Go node.
+    // An empty list of justifications may be four zero bytes, as in ssv 2.3.
     if let Some(message) =
         QbftMessage::from_ssz_bytes(bytes).ok().filter(|read| read.ssz_bytes_len() < bytes.len())
     {

@@ -13,7 +13,7 @@ use crate::refusal::{Refusal, Result};
 
 /// Bytes of an RSA-2048 signature.
 const SIGNATURE_LEN: usize = RsaSignature::LIMIT;
-/// The Go node's internal event message type; it is never sent.
+/// ssv 2.5's internal event message type; it is never sent.
 const EVENT: u64 = 200;
 
 /// A decoded message and the fork it belongs to.

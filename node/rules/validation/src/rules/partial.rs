@@ -95,7 +95,7 @@ const fn exists_in(kind: PartialSignatureType, forks: SlotForks) -> bool {
     }
 }
 
-/// Classifies the message. As in the Go node, other types count as pre-consensus.
+/// Classifies the message. As in ssv 2.3, other types count as pre-consensus.
 fn observation(bundle: &PartialSignatureMessages) -> Observation {
     let builder_roots = |kind| {
         let roots = bundle.messages.iter().map(|entry| entry.signing_root).collect();

@@ -189,7 +189,7 @@ impl<'a> EarlierMessages<'a> {
     }
 
     /// Rules 47, 48 and 68 across all forwarders: no signer repeats a step. Order across peers is arbitrary,
-    /// so only a repeated step counts. Checked last, so that the Go node's reasons take precedence.
+    /// so only a repeated step counts. Checked last, so that ssv 2.3's reasons take precedence.
     pub(crate) fn check_first_version(&self) -> Result<()> {
         if self.note.step == Step::Decided {
             return Ok(());

@@ -1,6 +1,6 @@
 //! The seen state: one short [note](note) per accepted message, grouped by message ID.
 //!
-//! The Go node's rules compare messages from the same peer. One more rule covers all peers: of two versions
+//! ssv 2.3's rules compare messages from the same peer. One more rule covers all peers: of two versions
 //! of a message, the first counts and the other is not relayed, because peers that reject a second version
 //! would blame us.
 //!

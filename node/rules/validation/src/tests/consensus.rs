@@ -142,7 +142,7 @@ fn rules_41_to_44_justifications() {
     }
 }
 
-/// Who relays a message that breaks two rules is judged by the first, here as in the Go node.
+/// Who relays a message that breaks two rules is judged by the first, here as in ssv 2.3.
 #[test]
 fn only_the_size_of_a_value_is_looked_at_before_the_rules_that_reject() {
     let world = World::new();

@@ -178,7 +178,7 @@ impl BeaconNodes {
         Ok(answer.data.validators.into_iter().map(|index| ValidatorIndex(index.0)).collect())
     }
 
-    /// Fetches all proposers of an epoch (at most one ahead). Uses the v1 endpoint, like the Go node, and
+    /// Fetches all proposers of an epoch (at most one ahead). Uses the v1 endpoint, like ssv 2.5, and
     /// falls back to v2 if a beacon node no longer has v1 and no other has responded.
     ///
     /// # Errors

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use types::beacon::{SignedValidatorRegistration, SignedVoluntaryExit};
 use types::{Address, ValidatorIndex};
 
-/// Registrations or preparations per request, as in the Go node.
+/// Registrations or preparations per request, as in ssv 2.5.
 pub const ITEMS_PER_CALL: usize = 500;
 
 #[derive(Serialize)]

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use types::{Epoch, Slot};
 
 /// A beacon node more slots behind the clock was cut off, as so many empty slots in a row are rare. As in the
-/// Go node's health check.
+/// health check of ssv 2.5.
 pub(crate) const FAR_BEHIND: u64 = 4;
 
 /// After this many slots without a block, a beacon node's report that its execution client is offline is

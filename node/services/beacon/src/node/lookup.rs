@@ -3,7 +3,7 @@
 
 use crate::http::error::CallError;
 
-/// Keys per POST; 512 as in the Go node.
+/// Keys per POST; 512 as in ssv 2.5.
 pub(crate) const KEYS_PER_POST: usize = 512;
 /// Keys per GET: a 3 kB URL, where servers allow 4 or 8 kB.
 const KEYS_PER_GET: usize = 30;

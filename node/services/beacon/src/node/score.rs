@@ -7,7 +7,7 @@
 //! |---|---|---|---|
 //! | not in step | 1,000,000,000 | 1: head not verified; 2: syncing; 3: no response | 3 |
 //! | head age | 1,000,000 | slot behind the best head of all nodes; 1 is free, for brief lag | 499 |
-//! | sync distance | 1,000,000 | reported slot behind; 4 are free, as in the Go node's health check | 499 |
+//! | sync distance | 1,000,000 | reported slot behind; 4 are free, as in ssv 2.5's health check | 499 |
 //! | errors | 100,000 | eighth of its last calls that failed through its fault | 8 |
 //! | latency | 1,000 | factor of four over a millisecond, so that jitter does not change the order | 31 |
 //! | position | 1 | place in `beacon.urls`: among equals the operator's order holds | 15 |

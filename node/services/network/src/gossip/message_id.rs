@@ -121,7 +121,7 @@ pub(crate) enum Author {
     Peer(PeerId),
     /// A multihash that Go accepts, but rust-libp2p penalises the forwarder for.
     GoOnly,
-    /// Missing, or invalid to Go. Before Glamsterdam the Go node gives all such messages one ID,
+    /// Missing, or invalid to Go. Before Glamsterdam ssv 2.5 gives all such messages one ID,
     /// `invalid:peer_id_error`, and relays only the first.
     Nameless,
 }

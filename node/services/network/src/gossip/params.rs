@@ -14,10 +14,10 @@ pub const MAX_MESSAGE_BYTES: usize = GossipLimits::MAX_MESSAGE_LEN;
 const RPC_OVERHEAD: usize = 512;
 /// Largest message we publish: its RPC must not pass the limit, or the receiver resets the stream.
 pub const MAX_PUBLISH_BYTES: usize = MAX_MESSAGE_BYTES - RPC_OVERHEAD;
-/// Max subscriptions per RPC that we send: the Go node refuses an RPC with more than 129. The total is not
+/// Max subscriptions per RPC that we send: ssv 2.4 refuses an RPC with more than 129. The total is not
 /// limited.
 pub(crate) const MAX_TOLD_TOPICS: usize = 128;
-/// Max subscriptions per received RPC. Around a fork a Go node is on the topics of both forks, and sends them
+/// Max subscriptions per received RPC. Around a fork ssv 2.5 is on the topics of both forks, and sends them
 /// all at once.
 pub(crate) const MAX_HEARD_TOPICS: usize = 2 * SubnetId::COUNT as usize + 1;
 
@@ -48,7 +48,7 @@ pub(crate) const HISTORY_GOSSIP: usize = 4;
 pub(crate) const SEEN_HEARTBEATS: usize = 550;
 /// Non-mesh peers that get our IHAVEs (Dlazy), or a quarter of them if that is more.
 pub(crate) const LAZY: usize = 6;
-/// Max IDs per IHAVE, and requested per peer and heartbeat. The Go node's 1,500 would exceed libp2p's default
+/// Max IDs per IHAVE, and requested per peer and heartbeat. ssv 2.5's 1,500 would exceed libp2p's default
 /// of 16 kB of control messages per RPC: an ID takes up to 22 bytes.
 pub(crate) const MAX_IDS: usize = 650;
 /// Timeout for the response to an IWANT.

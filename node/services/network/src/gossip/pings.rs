@@ -60,7 +60,7 @@ async fn send_pings(connection: ConnectionContext, mut stream: Stream) {
         has_served = true;
         until_due(&connection).await;
     };
-    // A Go node closes the stream after 30 s; then the ping is retried at once.
+    // ssv 2.5 closes the stream after 30 s; then the ping is retried at once.
     if !has_served {
         debug!(peer = %connection.peer, %error, "a ping failed");
         drop(stream);

@@ -1,6 +1,6 @@
 //! Peer scoring, with parameters derived from the network's rules.
 //!
-//! The figures decide when a peer is graylisted, so they agree with the Go node: one rejected message costs
+//! The figures decide when a peer is graylisted, so they agree with ssv 2.5: one rejected message costs
 //! 40, twenty on one topic 16000, which is the graylist threshold. Mesh delivery scoring (P3, P3b) is off, as
 //! there. Counters decay once an epoch. Source: ssv `network/topics/params/{peer_score,topic_score}.go`.
 

@@ -1,7 +1,7 @@
 //! The signed envelope around NodeInfo: a libp2p signed envelope with the domain string `ssv` and the type
 //! `ssv/nodeinfo`.
 //!
-//! Like the Go node, we accept any type and any signer. The connection authenticates the peer, and its claims
+//! Like ssv 2.3, we accept any type and any signer. The connection authenticates the peer, and its claims
 //! are recorded for that peer alone.
 //!
 //! Source: ssv `network/records/node_info.go`, go-libp2p `core/record/envelope.go`.

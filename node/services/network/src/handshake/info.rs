@@ -89,7 +89,7 @@ impl NodeInfo {
 }
 
 impl Metadata {
-    /// Parses metadata. As in the Go node, bad subnet hex means no subnets.
+    /// Parses metadata. As in ssv 2.3, bad subnet hex means no subnets.
     fn decode(text: &str) -> Result<Self, InfoError> {
         let object = Object::read(text)?;
         Ok(Self {

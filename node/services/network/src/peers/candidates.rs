@@ -1,6 +1,6 @@
 //! Chooses which discovered nodes to dial, and tracks failed attempts.
 //!
-//! Our policy differs from the Go node's: a found node is dialled at once if there is room, best first;
+//! Our policy differs from ssv 2.3's: a found node is dialled at once if there is room, best first;
 //! beyond the target only if it covers a subnet of ours that has no peer. A failed dial backs off 2 s,
 //! doubling up to 5 min. The cap is 30 s for a bootnode, since a small network may have no other way in; for
 //! a saved peer while we have no peer; and for a node on a subnet of ours with fewer than three peers, so

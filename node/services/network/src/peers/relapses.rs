@@ -1,7 +1,7 @@
 //! Backoff for redialling a peer whose connection we closed for lack of gossip.
 //!
-//! The first redial is immediate: the Go node gives up a stream that broke five times, but opens one on every
-//! new connection. A peer that fails again waits 5 s, doubling up to ten minutes, after which the Go node has
+//! The first redial is immediate: ssv 2.5 gives up a stream that broke five times, but opens one on every
+//! new connection. A peer that fails again waits 5 s, doubling up to ten minutes, after which ssv 2.5 has
 //! forgotten those failures.
 //!
 //! **Bound**: [`MAX_PEERS`] peers; the least recent is evicted.

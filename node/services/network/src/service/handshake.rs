@@ -41,7 +41,7 @@ impl Service {
 
     /// Repeats the handshake with each peer that shared no subnet with `before`, and shares one now.
     ///
-    /// The Go node drops a peer whose last handshake has none of its subnets. Other peers get no repeat,
+    /// ssv 2.3 drops a peer whose last handshake has none of its subnets. Other peers get no repeat,
     /// since Capstan limits how many it answers.
     pub(super) fn repeat_handshakes(&mut self, before: SubnetBits) {
         let ours = self.subnets();

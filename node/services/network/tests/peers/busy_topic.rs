@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::support::{Node, rules, topic, within};
 use network::{NetworkConfig, NetworkEvent, Verdict};
 
-/// Several times what the queue for one peer took, and the most that the Go node asks for.
+/// Several times what the queue for one peer took, and the most that ssv 2.5 asks for.
 const MISSED: u32 = 1_400;
 /// What was asked for and does not come is held against a peer after 3 s, at the next heartbeat.
 const JUDGED: Duration = Duration::from_secs(5);

@@ -87,7 +87,7 @@ impl Codec for Spout {
     }
 }
 
-/// Message ids that we ask a peer for at once. It may send all of the messages together, as the Go node does.
+/// Message ids that we ask a peer for at once. It may send all of the messages together, as ssv 2.5 does.
 const IN_ONE_RPC: usize = 1500;
 
 type Rogue = Swarm<request_response::Behaviour<Spout>>;

@@ -19,7 +19,7 @@ const EXAMPLE_A: &str = concat!(
     "05441cba4db3da3bc4587aaf7c539fb376e94484f0d28e15",
 );
 
-/// Dials the node and sends these bytes as a handshake; gives the answer. Like the Go node, it must not mind
+/// Dials the node and sends these bytes as a handshake; gives the answer. Like ssv 2.3, it must not mind
 /// that another key signed them.
 async fn greet(node: &Node, envelope: Vec<u8>) -> Result<Vec<u8>, OutboundFailure> {
     let key = Keypair::generate_secp256k1();
@@ -78,7 +78,7 @@ async fn more_than_eight_kilobytes_are_not_read() {
     refusal(&mut node).await;
 }
 
-/// The Go node drops a peer whose last handshake shares no subnet with it, whatever that peer subscribes to.
+/// ssv 2.3 drops a peer whose last handshake shares no subnet with it, whatever that peer subscribes to.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_handshake_is_repeated_once_for_the_first_shared_subnet() {
     for at_first in [vec![], vec![topic(7)]] {

@@ -77,7 +77,7 @@ impl Codec for Once {
     }
 }
 
-/// A Go node ends a ping stream after half a minute.
+/// ssv 2.5 ends a ping stream after half a minute.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_ends_the_stream_is_pinged_on_a_new_one() {
     let node = Node::join(None).await;

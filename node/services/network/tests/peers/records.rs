@@ -93,7 +93,7 @@ async fn after_boole_a_node_that_knows_only_alan_is_not_dialled() {
     assert!(traffic.records_accepted == 0 && traffic.records_of_other_networks > 0, "{traffic:?}");
 }
 
-/// The Go node wants Alan's or Boole's domain in the first entry, Anchor the one in force in either.
+/// ssv 2.5 wants Alan's or Boole's domain in the first entry, Anchor 1.5 the one in force in either.
 #[tokio::test(flavor = "multi_thread")]
 async fn our_record_has_the_domain_in_force_where_the_others_look_for_it() {
     let domains = |node: &Node| {

@@ -143,7 +143,7 @@ async fn parted(node: &Node, reason: DisconnectReason) -> u64 {
     node.handle.traffic().await.unwrap().parted(reason)
 }
 
-/// What a Go node does whose stream broke for the fifth time. Discovery does not know this one, and it shares
+/// What ssv 2.5 does when its stream has broken five times. Discovery does not know this one, and it shares
 /// no subnet.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_dialled_us_and_gave_up_its_stream_is_dialled_again() {

@@ -67,7 +67,7 @@ pub struct OwnerRow {
     /// Its validators' fee recipient address.
     pub fee_recipient: Address,
     /// The nonce of its next registration: the number of its decodable registrations so far, 16 bits wide as
-    /// in the Go node.
+    /// in ssv 2.5.
     pub next_nonce: u16,
 }
 

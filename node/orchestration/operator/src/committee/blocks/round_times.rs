@@ -29,7 +29,7 @@ pub struct RoundDeadlines {
     pub(crate) heard_by: u64,
     /// The time that a published block needs to reach the attesters.
     propagation: u64,
-    /// The length of a round at a Go SSV node or Anchor. Its timer starts when that node has its own block.
+    /// The length of a round at ssv 2.5 or Anchor 1.5. Its timer starts when that node has its own block.
     go_round: u64,
 }
 

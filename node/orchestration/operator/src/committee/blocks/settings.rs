@@ -144,7 +144,7 @@ impl ProposalConfig {
     }
 }
 
-/// Returns the Go node's default gas limit (`ssv networkconfig`): 30 million, raised to 36 million at an
+/// Returns ssv 2.3's default gas limit (`ssv networkconfig`): 30 million, raised to 36 million at an
 /// epoch that depends on the network.
 fn network_gas_limit(network: &str, epoch: Epoch) -> u64 {
     let raised_from = match network {

@@ -21,7 +21,7 @@ use crate::state::ranks::PriorityTier;
 
 /// Congestion ends after this many quick rounds without a slow message.
 const CALM_ROUNDS: u32 = 2;
-/// Go nodes since April 2026 neither take nor relay a round that is further behind the clock than this.
+/// ssv 2.5 neither takes nor relays a round that is further behind the clock than this.
 const RELAYED_ROUNDS_BEHIND: u64 = 2;
 
 /// When a message was last sent slowly. Tiers are kept apart, so that strangers' clusters cannot delay the

@@ -52,7 +52,7 @@ async fn submitted(world: &World, aggregate: VersionedAggregate) -> Result<(), S
     answers[0].1
 }
 
-/// Before Gloas operators agree to whatever version the leader names, as the Go node does.
+/// Before Gloas operators agree to whatever version the leader names, as ssv 2.3 does.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
     let node = beacon_node(public(50)).await;

@@ -1,7 +1,7 @@
 //! Requests to beacon nodes and execution clients, in milliseconds of a 12 s slot.
 //!
 //! A timeout covers all beacon nodes that are tried. A hedge is the wait for one before the next is asked
-//! too. The timeouts of 5 s and 60 s, and the pause of 1 s, are the Go node's (ssv `beacon/goclient`).
+//! too. The timeouts of 5 s and 60 s, and the pause of 1 s, are ssv 2.3's (`beacon/goclient`).
 
 entries! {
     /// The timeout for what a duty signs. After it an attestation gradually loses value.

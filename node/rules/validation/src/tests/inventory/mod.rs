@@ -2,7 +2,7 @@
 //! refusal and verdict that must follow.
 //!
 //! The other modules explore the rules one by one; this one makes sure that none is missing. The verdicts are
-//! written down here from the Go node (ssv `message/validation`), not taken from the code; those of rules 22,
+//! written down here from ssv 2.3 (`message/validation`), not taken from the code; those of rules 22,
 //! 47, 48, 57, 68 and 72 are ours (`verdict.rs`).
 
 mod consensus;

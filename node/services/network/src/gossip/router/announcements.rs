@@ -156,7 +156,7 @@ impl Router {
             if let Some(entry) = self.cache.by_id(id)
                 && entry.answered.iter().filter(|asker| *asker == from).count() < RETRANSMISSIONS
             {
-                // The Go node penalises a message in its own name, and a broken promise too. A requester is
+                // ssv 2.5 penalises a message in its own name, and a broken promise too. A requester is
                 // not the author, or restarted.
                 let is_author = entry.author == Some(*from);
                 let renamed = is_author.then(|| with_author(&entry.frame, &self.own_id)).flatten();
@@ -193,7 +193,7 @@ impl Router {
     }
 
     /// Sends IHAVEs for recent messages to some subscribers outside each mesh, and to its new members. A
-    /// peer's topics share RPCs, as the Go node reads only 32 RPCs per heartbeat.
+    /// peer's topics share RPCs, as ssv 2.5 reads only 32 RPCs per heartbeat.
     pub(super) fn announce(&mut self) {
         let mut topics: Vec<_> = self.cache.recent().into_iter().collect();
         topics.shuffle(&mut rand::rng());

@@ -1,6 +1,6 @@
 //! Restores subscriptions and meshes when a peer's stream is reopened.
 //!
-//! A Go node that loses a stream forgets our topics and removes us from its meshes, even if the stream was on
+//! On losing a stream, ssv 2.5 forgets our topics and removes us from its meshes, even if the stream was on
 //! a connection that we abandoned long ago. So on each new stream we resend our topics, and a GRAFT for each
 //! mesh that the peer is in.
 //!

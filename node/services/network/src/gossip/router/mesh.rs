@@ -90,7 +90,7 @@ impl Router {
             self.set_meshed(from, topic, None);
             return;
         }
-        // A Go node ignores subscriptions to a topic that it has left, so resend ours.
+        // ssv 2.5 ignores subscriptions to a topic that it has left, so resend ours.
         if let Some(peer) = self.peers.get_mut(from).filter(|_| self.meshes.contains_key(&topic)) {
             peer.outbox.send_control(&wire::subscribe([self.names.name(topic)], true));
         }

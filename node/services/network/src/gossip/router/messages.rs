@@ -1,6 +1,6 @@
 //! Receives, relays and publishes messages, and applies verdicts.
 //!
-//! **Author and signature.** The Go node penalises whoever forwards a message with a signature. So do we,
+//! **Author and signature.** ssv 2.5 penalises whoever forwards a message with a signature. So do we,
 //! before it counts as seen. It accepts any author or none, but before Glamsterdam gives all messages
 //! without a valid author the same ID. If we added an author, the message would be new to it, and rejected as
 //! its forwarder's duplicate one hop later. So until then we process it, but relay only a copy that has an
@@ -231,7 +231,7 @@ impl Router {
         }
     }
 
-    /// Sends a message to the mesh peers that did not send it. Not to its author: the Go node penalises that.
+    /// Sends a message to the mesh peers that did not send it. Not to its author: ssv 2.5 penalises that.
     fn forward(&mut self, key: Key, now: Instant) {
         let Some(entry) = self.cache.get_mut(key) else { return };
         let forwarders = std::mem::take(&mut entry.forwarders);

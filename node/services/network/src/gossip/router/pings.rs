@@ -15,7 +15,7 @@ use crate::gossip::params::HISTORY_LENGTH;
 /// Heartbeats between pings to a peer that may send IHAVEs: 2.8 s. A timely pong comes before the last one
 /// expires.
 const FAST_INTERVAL: u64 = HISTORY_LENGTH as u64 - 2;
-/// Ping interval of other peers: 8.4 s. A Go node closes a ping stream idle for 10 s.
+/// Ping interval of other peers: 8.4 s. ssv 2.5 closes a ping stream idle for 10 s.
 const SLOW_INTERVAL: u64 = 3 * FAST_INTERVAL;
 
 impl Router {

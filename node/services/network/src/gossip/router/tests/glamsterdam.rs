@@ -11,7 +11,7 @@ fn crossing() -> impl Iterator<Item = Duration> {
     (0..343).map(|beat| FORK - Duration::from_secs(120) + beat * HEARTBEAT)
 }
 
-/// The ID that a Go node or Anchor computes when its clock shows `time`.
+/// The ID that ssv 3.0 or Anchor 1.5 computes when its clock shows `time`.
 fn id_at(time: Duration, data: &[u8]) -> Id {
     if time < FORK { Id::v1(data) } else { Id::v2(NAME, data) }
 }
