@@ -1,4 +1,4 @@
-//! Validators as the Go node's `GET /v1/validators` lists them under `data`.
+//! Validators as ssv 2.3's `GET /v1/validators` lists them under `data`.
 
 use schemars::JsonSchema;
 use serde::Serialize;

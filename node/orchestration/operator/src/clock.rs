@@ -159,7 +159,7 @@ pub(crate) fn slot_of_block(rules: &ChainRules, timestamp: u64) -> Slot {
 }
 
 /// Number of slots between the block of an SSV contract event and the exit or registration duty that it
-/// triggers. The value is the same as in the Go SSV node
+/// triggers. The value is the same as in ssv 2.3
 /// (`operator/duties/{voluntary_exit,validator_registration}.go`).
 const SLOTS_TO_POSTPONE: u64 = 4;
 

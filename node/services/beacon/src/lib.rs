@@ -27,7 +27,7 @@
 //! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`).
 //!
 //! Every call has a time budget in [`Budgets`]. Sources: beacon-APIs for the calls and their forms;
-//! `ssv beacon/goclient` for how the Go node uses them.
+//! `ssv beacon/goclient` for how ssv 2.3 uses them.
 
 mod api;
 mod ask;

@@ -104,7 +104,7 @@ pub enum Trust<'a> {
 
 /// Verifies server certificates.
 ///
-/// Many servers use a self-signed one. `openssl req -x509`, which the `ssv-dkg` containers use too, flags it
+/// Many servers use a self-signed one. `openssl req -x509`, which `ssv-dkg` 3.1's images use too, flags it
 /// as a CA, and rustls rejects a CA as a server certificate. We accept it if the system or a file trusts
 /// exactly that certificate and it is otherwise valid.
 #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! A block's two rounds in a committee of four, timed in ticks of 0.1 s.
+//! A block's two rounds in a committee of four, timed in ticks of 0.1 s. Its Go nodes are ssv 2.5.
 //!
 //! The search chooses the clients, clocks, suspicions and the fault at the start, and as time passes when each block arrives, which
 //! message is slow, and when an operator dies. All else follows: [`node`] is an operator, [`machine`] its consensus.

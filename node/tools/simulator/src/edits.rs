@@ -1,5 +1,5 @@
 //! What `build.rs` adds to the product's sources: probes, which only report; defects, which are off unless a run names one; and switches,
-//! which make a host behave like the Go node.
+//! which make a host behave like the Go node: ssv 2.3.7, or 2.5 to 3.0.
 
 /// A call into [`crate::probes`].
 pub struct Probe {

@@ -10,7 +10,7 @@
 //!   together, only the newest is registered. A change is dropped if the owner's registration has already
 //!   started for the same or a later slot.
 //! * After a standby takeover, duties up to the previous member's last slot are dropped. It may have signed
-//!   them with another gas limit, and Go peers penalise a second signature.
+//!   them with another gas limit, and ssv 2.3 penalises a second signature.
 //! * For a liquidated cluster the change waits until peers have had time to apply its reactivation.
 //! * If a change's registration duty has expired, builders learn the new fee recipient from its repeat or the
 //!   next periodic registration.

@@ -7,7 +7,7 @@
 //!
 //! * A repeat needs a quorum, so its duty slot and validators depend on the changes' slots alone, never on
 //!   when this node learned of them.
-//! * A repeat must not block the owner's next change, or share its slot: Go peers penalise a second
+//! * A repeat must not block the owner's next change, or share its slot: ssv 2.3 penalises a second
 //!   signature. So it has the last slot of an epoch, and waits until the registry has reported all changes up
 //!   to that slot. Any later change then has a later slot and timestamp, even after a restart.
 //!

@@ -1,4 +1,4 @@
-//! Whole ceremonies in one process, with good and bad operators, and against what `ssv-dkg` wrote.
+//! Whole ceremonies in one process, with good and bad operators, and against what `ssv-dkg` 3.1 wrote.
 
 mod bad;
 mod decoders;

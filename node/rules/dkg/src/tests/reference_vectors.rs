@@ -1,4 +1,4 @@
-//! Against ceremonies that `ssv-dkg` published, and encodings computed apart from this code. The files are
+//! Against ceremonies of `ssv-dkg` 3.1, and encodings computed apart from this code. The files are
 //! read where the test vectors are.
 
 use std::fs;

@@ -1,4 +1,4 @@
-//! What a Go node relays is not rejected, and what it rejects is not relayed (node/decisions/0149).
+//! What ssv 2.3 relays is not rejected, and what it rejects is not relayed (node/decisions/0149).
 
 use types::{
     ByteList, Encode, List, PartialSignatureType as Type, QbftMessageType as Kind, Round, RunnerRole,

@@ -1,4 +1,4 @@
-//! Against the files that `ssv-keys` and `ssv-dkg` published.
+//! Against the files that `ssv-keys` 1.2 and `ssv-dkg` 3.1 published.
 
 use std::path::PathBuf;
 

@@ -123,7 +123,7 @@ pub fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl 
             // The first round may begin early, at the head.
             any_of(late.div_ceil(ROUND_MS).max(1) + 1, QUICK_ROUNDS)
         }),
-        // Selection proofs are sent once, as the slot begins, and the old Go node drops those that are early by its clock.
+        // Selection proofs are sent once, as the slot begins, and ssv 2.3.7 drops those that are early by its clock.
         Kind::Aggregate | Kind::Contribution
             if scenario.clock_skew_ms() > 0
                 && scenario.setups.iter().any(|it| it.client == Client::OldGo) =>

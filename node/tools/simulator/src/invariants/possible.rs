@@ -14,9 +14,9 @@ use crate::scenario::{
 };
 use crate::world::World;
 
-/// Capstan cannot tell the version of a Go node, and reckons with the round of today's.
+/// Capstan cannot tell the version of a Go node, and reckons with the round of ssv 2.5.
 const GO_ROUND_MS: i64 = Client::Go.round_ms().cast_signed();
-/// What the old Go node lets a message be early by.
+/// What ssv 2.3.7 lets a message be early by.
 pub const OLD_GO_MARGIN_MS: u64 = 50;
 /// For the disk and the beacon node, once before a block is built and once after it is decided.
 const MARGIN_MS: i64 = 40;

@@ -438,7 +438,7 @@ impl Follower {
         let since =
             self.last_change(validator, slot).map_or(0, |change| self.time(change.slot.cast_signed()));
         let since = self.checkpoint.as_ref().map_or(since, |checkpoint| checkpoint.time);
-        // The Go node does not wait by the time of the block: it attests from the epoch after the one in which it reads it.
+        // ssv 2.5 does not wait by the time of the block: it attests from the epoch after the one in which it reads it.
         let since = if self.scenario.setup(self.operator).client == Client::Capstan { since } else { 0 };
         // The simulated signer finds a secret by its public key.
         let secret = if self.has_remote_signer {

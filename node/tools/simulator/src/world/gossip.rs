@@ -33,7 +33,7 @@ struct Message {
     data: Bytes,
     is_commit: bool,
     is_decision: bool,
-    /// From then on Go nodes neither take nor relay it.
+    /// From then on ssv 2.5 neither takes nor relays it.
     outdated_ms: u64,
     /// Whether an honest operator made it.
     is_honest: bool,

@@ -54,7 +54,7 @@ pub enum Conduct {
     Fails(usize),
     /// Refuses a ceremony while it is in another.
     OneAtATime,
-    /// Deals after ten seconds, and then complains of everybody, as `ssv-dkg` does when deals are late.
+    /// Deals after ten seconds, and then complains of everybody, as `ssv-dkg` 3.1 does when deals are late.
     Overloaded,
 }
 

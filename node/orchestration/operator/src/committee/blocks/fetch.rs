@@ -102,7 +102,7 @@ impl BlockFetcher<'_> {
         let delay = BlockRequestTimes::new(&rules.network, fork, &context.proposals).delay;
         let took = now.saturating_sub(began.max(whole_millis(delay)));
         let times = RoundDeadlines::for_proposal(&rules.network, fork, began);
-        // Operators that run the Go SSV node leave the first QBFT round when their timers expire, even if the
+        // Operators that run ssv 2.5 leave the first QBFT round when their timers expire, even if the
         // second round's leader is offline. If that leader seems offline, only the first round can succeed,
         // so we must propose our block before those timers expire.
         let go_deadline =

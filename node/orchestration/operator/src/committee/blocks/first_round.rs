@@ -140,8 +140,8 @@ impl FirstRoundState<'_> {
             return RoundAction::Release;
         }
         if self.own == self.leader {
-            // We lead round 1, but our own block failed our checks. Go SSV nodes ignore a single round
-            // change, and enter round 2 only on their timeout. If that is too late for the slot, propose the
+            // We lead round 1, but our own block failed our checks. ssv 2.5 ignores a single round
+            // change, and enters round 2 only on its timeout. If that is too late for the slot, propose the
             // block anyway.
             if !is_worthless && !self.times.go_timeout_fits_slot(since) {
                 return RoundAction::Release;
@@ -149,8 +149,8 @@ impl FirstRoundState<'_> {
             let is_next_leader_alive = self.heard.alive.contains(&self.next_leader);
             return if is_next_leader_alive { RoundAction::Leave } else { RoundAction::Stay };
         }
-        // Leave round 1 only if the leader of round 2 has a block. A prepare from it shows that, because Go
-        // SSV nodes prepare only after fetching their own block. If we object to the proposed parent, also
+        // Leave round 1 only if the leader of round 2 has a block. A prepare from it shows that, because
+        // ssv 2.5 prepares only after fetching its own block. If we object to the proposed parent, also
         // wait for our own block: our beacon node may choose the same parent, in which case Capstan nodes
         // accept the proposal.
         let is_confirmed = objection == BlockObjection::Payee || self.own_block != OwnBlockStatus::Missing;
@@ -172,7 +172,7 @@ impl FirstRoundState<'_> {
     }
 
     /// Returns `true` if the next leader should have been heard by now, and was not. It may still count as
-    /// online, but holding a block back for that long would outlast the first round of a Go SSV node.
+    /// online, but holding a block back for that long would outlast the first round of ssv 2.5.
     fn is_next_leader_overdue(&self) -> bool {
         self.own != self.next_leader
             && !self.heard.alive.contains(&self.next_leader)

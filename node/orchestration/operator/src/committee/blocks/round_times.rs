@@ -67,7 +67,7 @@ impl RoundDeadlines {
         proposed.saturating_add(self.network_delay_ms(ROUND_HOPS - 1))
     }
 
-    /// Returns `true` if the slot leaves time for Go SSV nodes to time out of the first QBFT round and finish
+    /// Returns `true` if the slot leaves time for ssv 2.5 to time out of the first QBFT round and finish
     /// a second before attestations are due. Their timers are assumed to start `built` milliseconds into the
     /// slot, when they got their own blocks.
     pub(crate) const fn go_timeout_fits_slot(self, built: u64) -> bool {
@@ -75,7 +75,7 @@ impl RoundDeadlines {
     }
 
     /// Returns the latest time at which the first QBFT round's leader can send its proposal, so that the
-    /// round decides before the round timer of any operator that runs the Go SSV node expires.
+    /// round decides before the round timer of any operator that runs ssv 2.5 expires.
     pub(crate) const fn go_node_proposal_deadline(self) -> u64 {
         self.go_round.saturating_sub(self.network_delay_ms(ROUND_HOPS - 1))
     }

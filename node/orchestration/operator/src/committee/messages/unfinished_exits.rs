@@ -20,7 +20,7 @@ use crate::committee::{CommitteeTask, DutyId};
 use crate::state::urgency::Work;
 
 /// Time after which peers have forgotten a voluntary exit's messages, and so no longer penalise a repeat as a
-/// duplicate. This is 100 slots of 12 s; ssv 2.5 remembers messages for 34 slots, and Anchor 1.5 for 64.
+/// duplicate. This is 100 slots of 12 s; ssv 2.5 remembers messages for 34 slots, and Anchor 1.5 for 67.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
 /// Idle time after which we resend our partial signature for a voluntary exit. It exceeds [`PEER_MEMORY`], so
 /// other Capstan nodes can respond by resending theirs without a gossip penalty.

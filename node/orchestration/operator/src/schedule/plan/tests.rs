@@ -578,7 +578,7 @@ fn slow_and_fast_nodes_repeat_the_same_registrations() {
     assert!(repeats > 0);
 }
 
-/// Go peers reject a second partial signature for one validator and slot, and disconnect its sender.
+/// ssv 2.3 rejects a second partial signature for one validator and slot, and disconnects its sender.
 #[test]
 fn a_validator_registers_once_per_slot_and_in_slot_order() {
     let world = &mut World::new(Slot(0), &[7]);

@@ -72,7 +72,7 @@ async fn read_line(stream: &mut SubstreamBox) -> Result<String> {
 /// A socket that writes when it is next read from, which yamux does as soon as it has nothing more to send.
 ///
 /// Frames that are ready together so share a system call, which would otherwise be most of a peer's work. The
-/// node gets the same bytes: a frame of yamux in a frame of noise for each RPC, as from a Go node.
+/// node gets the same bytes: a frame of yamux in a frame of noise for each RPC, as from ssv 2.5.
 struct Gathering {
     socket: TcpStream,
     waiting: Vec<u8>,

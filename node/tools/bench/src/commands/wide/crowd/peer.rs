@@ -91,7 +91,7 @@ impl Peer {
                 sleep_until((start + due).into()).await;
             }
             let message = &script.messages[place];
-            // A Go node says so when a message reaches it, and sends it on when it has judged it.
+            // ssv 2.5 says so when a message reaches it, and sends it on when it has judged it.
             if let Some(id) = &message.id {
                 stream.write_all(&wire::idontwant(id)).await?;
             }

@@ -18,7 +18,7 @@ use super::wire;
 pub const SEATS: usize = 8;
 /// Milliseconds after a message's first copy at which each copy comes.
 const COPIES_AFTER: [u64; 4] = [0, 10, 35, 80];
-/// From this size on a Go node tells its mesh that it has a message.
+/// From this size on ssv 2.5 tells its mesh that it has a message.
 const IDONTWANT_FROM: usize = 1_024;
 
 /// The node, and what it hears.

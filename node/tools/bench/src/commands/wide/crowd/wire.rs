@@ -46,7 +46,7 @@ pub fn idontwant(id: &[u8]) -> Vec<u8> {
     framed(&field(CONTROL, &field(IDONTWANT, &field(1, id))))
 }
 
-/// A message as the Go node publishes it: with author and sequence number, without a signature.
+/// A message as ssv 2.5 publishes it: with author and sequence number, without a signature.
 pub fn publish(author: &[u8], data: &[u8], sequence: u64, topic: &str) -> Vec<u8> {
     let fields =
         [field(1, author), field(2, data), field(3, &sequence.to_be_bytes()), field(4, topic.as_bytes())];
