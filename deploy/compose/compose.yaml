@@ -16,9 +16,8 @@ services:
     <<: *service
     image: localhost/capstan:latest
     pull_policy: never
-    # Restarted for as long as it fails with code 1. A drained node stays down, and so does one that needs a person.
-    command: [run, --config, capstan.toml, --stay-down]
-    restart: on-failure
+    # Restarted after every end, and after a reboot. After exit code 3 it waits, unhealthy, until a person removes config/halted.
+    command: [run, --config, capstan.toml, --halt-file, /etc/capstan/halted, --wait-while-halted]
     stop_grace_period: 40s
     read_only: true
     tmpfs: [/tmp]

@@ -15,6 +15,7 @@ services:
     ulimits: { nofile: 65536, core: 0 }
     volumes: !override
       - ./ssv-config:/config:ro
+      - ssv-anchor-data:/anchor:ro
       - capstan-data:/var/lib/capstan
     ports: !override
       - ${HOST_IP:-}:${SSV_P2P_PORT}:${SSV_P2P_PORT}/tcp
@@ -22,16 +23,25 @@ services:
       - 127.0.0.1:16000:16000
     environment: !override
       CAPSTAN__NETWORK__NAME: ${NETWORK}
-      CAPSTAN__BEACON__URLS: ${CL_NODE}
-      CAPSTAN__EXECUTION__URLS: ${EL_RPC_NODE}
       CAPSTAN__OPERATOR__KEY_FILE: /config/encrypted_private_key.json
       CAPSTAN__OPERATOR__PASSWORD_FILE: /config/password.pass
       CAPSTAN__P2P__TCP_PORT: ${SSV_P2P_PORT}
       CAPSTAN__P2P__UDP_PORT: ${SSV_P2P_PORT_UDP}
-      # With this prefix a value means what it does in eth-docker, where a build factor of 100 is always the builder's block.
+      # With this prefix a value means what it does in eth-docker, and gives way to the old node's own settings below.
+      CAPSTAN__BEACON__URLS: eth-docker:${CL_NODE}
+      CAPSTAN__EXECUTION__URLS: eth-docker:${EL_RPC_NODE}
       CAPSTAN__P2P__LISTEN_IPV6: eth-docker:${IPV6:-false}
-      CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR: eth-docker:${MEV_BUILD_FACTOR:-}
-      CAPSTAN__PROPOSALS__GRAFFITI: ${GRAFFITI:-capstan}
+      CAPSTAN__PROPOSALS__BUILDER: eth-docker:${EPBS_BUILDERS:-}
+      CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR: eth-docker:${EPBS_BUILD_FACTOR:-}
+      CAPSTAN__PROPOSALS__MIN_BID_GWEI: eth-docker:${EPBS_MIN_BID:-}
+      CAPSTAN__PROPOSALS__BUILDERS: eth-docker:${EPBS_BUILDER_URLS:-}
+      CAPSTAN__PROPOSALS__GRAFFITI: eth-docker:${GRAFFITI:-}
+      CAPSTAN__ETH_DOCKER__MEV_BOOST: ${MEV_BOOST:-}
+      # The old node's own settings, which are read at each start: the Go node's file, or Anchor's flags and builders.
+      CAPSTAN__ETH_DOCKER__CORE_FILES: ${CORE_FILES:-}
+      CAPSTAN__ETH_DOCKER__SSV_CONFIG: /config/config.yaml
+      CAPSTAN__ETH_DOCKER__DVT_EXTRAS: ${DVT_EXTRAS:-}
+      CAPSTAN__ETH_DOCKER__ANCHOR_BUILDERS: /anchor/builder_definitions.yml
       CAPSTAN__SAFETY__DOPPELGANGER: ${DOPPELGANGER:-false}
       CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
       CAPSTAN__API__LISTEN: 0.0.0.0
@@ -64,6 +74,8 @@ services:
 
 volumes:
   capstan-data:
+  # For Anchor's builder_definitions.yml. It is empty if Anchor never ran.
+  ssv-anchor-data:
 
 networks:
   default:

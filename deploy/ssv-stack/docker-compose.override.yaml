@@ -5,6 +5,7 @@ services:
     pull_policy: never
     # The owner of the keys that ssv-stack makes.
     user: "0:0"
+    restart: unless-stopped
     # After exit code 3 the container waits, unhealthy, until a person recreates it.
     command: [run, --halt-file, /tmp/halted, --wait-while-halted]
     stop_grace_period: 40s
@@ -16,8 +17,8 @@ services:
       - ${UDP_PORT:-12001}:${UDP_PORT:-12001}/udp
       - 127.0.0.1:15000:15000
       - 127.0.0.1:16000:16000
-    env_file: !reset []
-    environment: !override
+    # The Go node's variables stay, so that the log can name each one that is not carried over.
+    environment:
       CAPSTAN__DATA_DIR: /data/capstan
       CAPSTAN__P2P__KEY_FILE: /data/capstan/network.key
       CAPSTAN__NETWORK__NAME: ${NETWORK:?run ln -s ssv.env .env}
@@ -26,13 +27,24 @@ services:
       CAPSTAN__EXECUTION__HISTORY_URLS: ${HISTORY_ADDR:-}
       CAPSTAN__OPERATOR__KEY_FILE: ${PRIVATE_KEY_FILE:-/data/private_key}
       CAPSTAN__OPERATOR__PASSWORD_FILE: ${PASSWORD_FILE:-/data/password}
-      CAPSTAN__P2P__EXTERNAL_ADDRESS: ${HOST_ADDRESS:-}
       CAPSTAN__P2P__TCP_PORT: ${TCP_PORT:-13001}
       CAPSTAN__P2P__UDP_PORT: ${UDP_PORT:-12001}
-      CAPSTAN__P2P__MAX_PEERS: ${P2P_MAX_PEERS:-}
-      CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT: ${EXPERIMENTAL_GAS_LIMIT_EPBS:-}
-      CAPSTAN__SAFETY__DOPPELGANGER: ${ENABLE_DOPPELGANGER_PROTECTION:-}
-      CAPSTAN__LOG__LEVEL: ${LOG_LEVEL:-info}
+      # With this prefix a value means what it does in the Go node, where 0 is "not set".
+      CAPSTAN__P2P__EXTERNAL_ADDRESS: ssv-stack:${HOST_DNS:-${HOST_ADDRESS:-}}
+      CAPSTAN__P2P__TRUSTED_PEERS: ssv-stack:${TRUSTED_PEERS:-}
+      CAPSTAN__P2P__BOOTNODES: ssv-stack:${BOOTNODES:-}
+      CAPSTAN__P2P__MAX_PEERS: ssv-stack:${P2P_MAX_PEERS:-}
+      CAPSTAN__PROPOSALS__GRAFFITI: ssv-stack:${GRAFFITI:-}
+      CAPSTAN__PROPOSALS__GAS_LIMIT: ssv-stack:${EXPERIMENTAL_GAS_LIMIT:-}
+      CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT: ssv-stack:${EXPERIMENTAL_GAS_LIMIT_EPBS:-}
+      CAPSTAN__PROPOSALS__DELAY_MS: ssv-stack:${PROPOSER_DELAY:-}
+      CAPSTAN__PROPOSALS__GLOAS_DELAY_MS: ssv-stack:${PROPOSER_DELAY_EPBS:-}
+      CAPSTAN__SAFETY__DOPPELGANGER: ssv-stack:${ENABLE_DOPPELGANGER_PROTECTION:-}
+      CAPSTAN__LOG__LEVEL: ssv-stack:${LOG_LEVEL:-}
+      CAPSTAN__LOG__FORMAT: ssv-stack:${LOG_FORMAT:-}
+      # The Go node's second file, with its builders. It is read at each start.
+      CAPSTAN__SSV_STACK__SHARE_CONFIG: ${SHARE_CONFIG:-}
+      CAPSTAN__API__PORT: "16000"
       CAPSTAN__API__LISTEN: 0.0.0.0
       # The name by which the other containers call it.
       CAPSTAN__API__ALLOWED_HOSTS: ssv-node
