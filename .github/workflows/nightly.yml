@@ -1,4 +1,5 @@
 # Runs the slices that are red or stalest, and commits their results, so that the next night goes on with others.
+# It also compares Capstan with its upstreams.
 name: Nightly
 
 on:
@@ -16,6 +17,23 @@ defaults:
     shell: bash
 
 jobs:
+  # It fails on a difference. The run's summary has the commits that are to be read.
+  upstream:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@8fccf151e3ba8038c300f83b40c8fd1e94f9c5ce # v7.2.0
+        with:
+          node-version: 26
+          package-manager-cache: false
+      # Indented, other people's words are plain text in the summary.
+      - run: scripts/upstream | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"
+
   # It runs the build scripts of every dependency, so it gets no token that writes.
   check:
     runs-on: ubuntu-24.04

@@ -45,7 +45,7 @@ jobs:
       - name: Check and build
         run: |
           scripts/release --unsigned --out target/draft/files | tee "$RUNNER_TEMP/release.log"
-          grep -E '^The (checks|security advisories)' "$RUNNER_TEMP/release.log" | sort -u > target/draft/notes.md
+          grep -E '^The (checks|upstreams|security advisories)' "$RUNNER_TEMP/release.log" | sort -u > target/draft/notes.md
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         with:
           name: draft

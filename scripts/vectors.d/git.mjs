@@ -13,7 +13,7 @@ export const PUBLIC = "https://github.com/{owner}/{name}.git";
 const env = { GIT_DIR: undefined, GIT_WORK_TREE: undefined, GIT_INDEX_FILE: undefined, GIT_TERMINAL_PROMPT: "0" };
 
 /** Without these git waits for ever on a connection that has stalled. */
-const STALL = ["-c", "http.lowSpeedLimit=1000", "-c", "http.lowSpeedTime=120"];
+export const STALL = ["-c", "http.lowSpeedLimit=1000", "-c", "http.lowSpeedTime=120"];
 
 /**
  * @param {string} folder
@@ -36,7 +36,7 @@ export function placeOf(from, repository) {
  * A mirror's URL may have a password in it.
  * @param {string} text
  */
-const withoutPassword = (text) => text.replace(/:\/\/[^/\s]*@/g, "://");
+export const withoutPassword = (text) => text.replace(/:\/\/[^/\s]*@/g, "://");
 
 /**
  * A folder in which git has the commit. A local copy is read where it is; from a URL comes that one commit, into `work`.

@@ -26,6 +26,7 @@ const FILES = {
     echo "\\"commit $(git rev-parse --short=12 HEAD)\\"" > "$5/${BILL}"
     echo "a package for $2" > "$5/capstan_2.0.0-rc.3_$2.deb"`,
   "clone/scripts/setup": '#!/bin/sh\n[ "$FAILS" != "setup $1" ]',
+  "clone/scripts/upstream": '#!/bin/sh\necho "ssv: 9 values from $CAPSTAN_UPSTREAM_FROM"\necho "The upstreams: 2 commits to read."\nexit $UPSTREAM_CODE',
   "clone/scripts/everything.d/main.mjs": `
     console.log("a table\\n7 passed, 0 failed; stale: fuzz");
     process.exitCode = Number(process.env.FAILS === ["everything", ...process.argv.slice(2)].join(" "));`,
@@ -61,6 +62,7 @@ test("a release is verified by the manual's commands, and not with a changed byt
   assert.equal(status, 0, stderr);
   assert.match(stdout, /advisories are 3 days old/);
   assert.match(stdout, /^The checks: 7 passed, 0 failed; stale: fuzz$/m);
+  assert.match(stdout, /stale: fuzz\nThe upstreams: 2 commits to read\.\n/);
   assert.doesNotMatch(stdout + stderr, /WARNING: flaws|cannot check/);
   assert.deepEqual(readdirSync(out).sort(), ["SHA256SUMS", "SHA256SUMS.asc", BILL, ...DEBS, "release-key.gpg"]);
   for (const name of ["SHA256SUMS", "SHA256SUMS.asc", ...DEBS]) assert.ok(!isVerifiedWhenChanged(path.join(out, name), key.fingerprint), name);
@@ -99,7 +101,8 @@ test("a release that another key signed is not verified, whatever that key is ca
 });
 
 test("old advisories are warned of", (t) => {
-  const { stdout } = project(t, 40).release(["--unsigned", "--offline"]);
+  const { stdout } = project(t, 40).release(["--unsigned", "--offline"], { CAPSTAN_UPSTREAM_FROM: "clones" });
+  assert.match(stdout, /values from \/.*release test \w+\/clones$/m);
   assert.match(stdout, /check --disable-fetch/);
   assert.match(stdout, /40 days old.*WARNING/);
 });
@@ -107,6 +110,9 @@ test("old advisories are warned of", (t) => {
 for (const [cause, { before = "true", args = SIGNED, env, code = 1, says }] of Object.entries({
   "the release check is stale or red": { env: { FAILS: "everything --table release" }, says: "run scripts/everything release" },
   "a slice is red": { env: { FAILS: "everything --table" }, says: "a check is red" },
+  "an upstream differs": { env: { UPSTREAM_CODE: "1" }, says: "Capstan differs from an upstream" },
+  "an upstream cannot be compared": { env: { UPSTREAM_CODE: "2" }, says: "could not be compared" },
+  "there is neither a network nor a clone": { args: [...SIGNED, "--offline"], env: { CAPSTAN_UPSTREAM_FROM: "" }, code: 2, says: "needs clones" },
   "cargo deny fails": { env: { FAILS: "deny --locked" }, says: "cargo deny failed" },
   "cargo-deny is missing": { env: { FAILS: "deny --version" }, code: 2, says: "cargo install" },
   "the advisories have no date": { before: "rm -rf ../cargo", says: "age of the advisories is unknown" },
