@@ -13,7 +13,7 @@ const OTHER_MEMBERS = 96;
 const BATCH = 100;
 
 /**
- * The Go node takes index 0 for no index, so that validator is nobody's.
+ * ssv 2.3 takes index 0 for no index, so that validator is nobody's.
  * @param {{ validators: number, syncMembers: number }} settings
  * @returns {Omit<Plan, "name">}
  */
@@ -22,7 +22,7 @@ export function mixedPlanOf({ validators, syncMembers }) {
   const firsts = Array.from({ length: Math.ceil(validators / BATCH) }, (_unused, at) => 1 + at * BATCH);
   return {
     preset: "mainnet",
-    // The Go node does not start before genesis, and votes from the epoch after the one in which it has read the registrations.
+    // ssv 2.3 does not start before genesis, and votes from the epoch after the one in which it has read the registrations.
     startSlot: 26 - Math.floor(validators / 250),
     followDistance: PUBLIC_FOLLOW_DISTANCE,
     timeouts: PUBLIC_TIMEOUTS,
@@ -31,7 +31,7 @@ export function mixedPlanOf({ validators, syncMembers }) {
     validators: total,
     helper: { first: validators + 1, last: total - 1 },
     clusters: firsts.map((first) => ({ account: 5, operators: OPERATORS, first, last: Math.min(validators, first + BATCH - 1) })),
-    // Drawn by lot, a member could have more seats than the 13 that a message of the Go node may sign for. Here ours have one in each part.
+    // Drawn by lot, a member could have more seats than the 13 that a message of ssv 2.3 may sign for. Here ours have one in each part.
     syncCommittee: Array.from({ length: SUBCOMMITTEE }, (_unused, seat) => (seat < syncMembers ? 1 + seat : validators + 1 + (seat % OTHER_MEMBERS))),
     beacons: ["beacon"],
     forks: { fulu: 0 },

@@ -28,7 +28,7 @@ const (
 	requestTimeout = 10 * time.Second
 )
 
-// A libp2p host like the Go node's, but without discovery: it has the links of the plan and no others.
+// A libp2p host like ssv 3.0's, but without discovery: it has the links of the plan and no others.
 type peerHost struct {
 	host.Host
 	*plan

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The ids that the Go node publishes for other implementations.
+// The ids that ssv 3.0 publishes for other implementations.
 func TestIDs(t *testing.T) {
 	for want, id := range map[string]string{
 		"ffaa0039ab94cfaf00000000":                 DataID([]byte("test message")),

@@ -30,7 +30,7 @@ const committeeRole = 0
 
 var roles = map[Fork][]uint32{Alan: {0, 1, 2, 3, 4, 5}, Boole: {0, 2, 4, 5, 6}}
 
-// Validator has those of the Go node's rules that need neither duties nor their times: form, signatures, fork, and no step twice.
+// Validator has those of ssv 2.3's rules that need neither duties nor their times: form, signatures, fork, and no step twice.
 type Validator struct {
 	Network Network
 	// All committees are on the subnets of this one.

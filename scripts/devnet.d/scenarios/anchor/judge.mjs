@@ -1,4 +1,4 @@
-// What Anchor says of messages and peers, in its log and its metrics: pure judgements.
+// What Anchor 1.5 says of messages and peers, in its log and its metrics: pure judgements.
 import { countBy } from "../../lib/maps.mjs";
 import { totalOf } from "../../lib/metrics.mjs";
 /** @import { Sample } from "../../lib/metrics.mjs" */

@@ -111,7 +111,7 @@ function claimAbsence({ report }, claim, absence, latest) {
 }
 
 /**
- * The Go node's first round lasts 2 s however short the slot is. Where the absent operator would have led, attestations so come too late to be aggregated.
+ * ssv 2.3's first round lasts 2 s however short the slot is. Where the absent operator would have led, attestations so come too late to be aggregated.
  * @param {Network} net
  * @param {SlotDuty[]} duties
  * @param {Window} whole

@@ -1,4 +1,4 @@
-// What the Go node says of its peers, in its log and its metrics, and what Capstan says of its blocks: pure judgements.
+// What ssv 2.3 says of its peers, in its log and its metrics, and what Capstan says of its blocks: pure judgements.
 import { totalOf } from "../../lib/metrics.mjs";
 /** @import { Sample } from "../../lib/metrics.mjs" */
 /** @import { BlockFault, DutyRow } from "../../lib/types.mjs" */

@@ -36,7 +36,7 @@ const debugLogOf = (layout, operator) => layout.log(`${operatorName(operator)}-d
 const metricsPortOf = (layout, operator) => layout.ports(operator).dkg;
 
 /**
- * Only the network, addresses, files, the graffiti and the gas limit differ from the Go node's defaults.
+ * Only the network, addresses, files, the graffiti and the gas limit differ from ssv 2.3's defaults.
  * @param {Network} net
  * @param {number} operator
  * @param {Identities} identities

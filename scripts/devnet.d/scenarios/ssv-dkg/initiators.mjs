@@ -10,7 +10,7 @@ import { AUTHORITIES } from "./servers.mjs";
 /** @import { Program } from "./servers.mjs" */
 
 /**
- * A ceremony that is asked for. Files are named from the folder `ceremonies` on, as ssv-dkg takes none outside its working folder.
+ * A ceremony that is asked for. Files are named from the folder `ceremonies` on, as ssv-dkg 3.1 takes none outside its working folder.
  * @typedef {object} Request
  * @property {"init" | "resign" | "reshare"} verb
  * @property {PlayedNetwork} network

@@ -14,7 +14,7 @@ import { writeOperatorsFile } from "./servers.mjs";
 /** @satisfies {Plan} */
 export const SSV_DKG = { ...CEREMONY, name: "ssv-dkg", operators: [1, 2, 3, 4, 5, 6, 7], helper: null, clusters: [] };
 
-/** ssv-dkg listens on all addresses, and no flag changes that. */
+/** ssv-dkg 3.1 listens on all addresses, and no flag changes that. */
 export function needsSsvDkg() {
   ssvDkg();
   needsIsolation();
@@ -91,7 +91,7 @@ export async function runSsvDkg(net) {
     const request = { verb: "init", network, operatorsFile, operators: [1, 2, 3, 4], validators: 2, owner: accounts[OWNER], withdrawal: WITHDRAWAL, gwei: 32e9, nonce: 0, out: `${initiator}-asks-${operators}` };
     return { title: `${initiator} asks ${operators} operators`, initiator, request };
   };
-  // Side by side: an operator of ssv-dkg spends twenty seconds of each ceremony waiting.
+  // Side by side: an operator of ssv-dkg 3.1 spends twenty seconds of each ceremony waiting.
   await Promise.all(PAIRINGS.map(asking).map((pairing) => claimPairing(net, pairing)));
   const many = asking(["Capstan", "mixed"]);
   await claimCeremony(net, { ...many, request: { ...many.request, operators: plan.operators, validators: MANY, out: "many" } });
