@@ -10,6 +10,7 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_client::ErrorCode;
 use api_client::checkpoints::Offers;
 use axum::Json;
 use axum::body::{Body, Bytes};
@@ -90,12 +91,12 @@ impl CheckpointLimits {
 }
 
 fn unavailable(why: impl Into<String>) -> Refusal {
-    Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
+    Refusal::unavailable(ErrorCode::CheckpointUnavailable, why)
 }
 
 async fn acquire_permit(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit> {
     let turn = timeout(MAX_WAIT, Arc::clone(turns).acquire_owned()).await.ok().and_then(Result::ok);
-    turn.ok_or_else(|| unavailable("too many checkpoint requests: try again"))
+    turn.ok_or_else(|| Refusal::unavailable(ErrorCode::Busy, "too many checkpoint requests: try again"))
 }
 
 fn release_after_cooldown(turn: OwnedSemaphorePermit, work: Duration) {
@@ -107,7 +108,10 @@ fn release_after_cooldown(turn: OwnedSemaphorePermit, work: Duration) {
 
 fn checkpoint_source<V: NodeView>(node: &Node<V>) -> Result<Arc<dyn Checkpoints>> {
     let off = "checkpoint serving is disabled: set checkpoint.serve and restart the node";
-    node.view.checkpoints().map_err(unavailable)?.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, off))
+    node.view
+        .checkpoints()
+        .map_err(unavailable)?
+        .ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, ErrorCode::RouteDisabled, off))
 }
 
 pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json<Offers>> {
@@ -154,17 +158,21 @@ impl IntoResponse for Download {
 
 impl Answer for Download {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![(
-            "200",
-            json!({ "description": "The checkpoint file, or an operator's proofs", "content": { CONTENT_TYPE: {} } }),
-        )]
+        let content = json!({ CONTENT_TYPE: { "schema": { "type": "string", "format": "binary" } } });
+        let description = "The checkpoint file, or an operator's proofs";
+        vec![("200", json!({ "description": description, "content": content }))]
     }
 }
 
 pub(crate) async fn download<V: NodeView>(node: Node<V>, query: CheckpointQuery) -> Result<Download> {
     let Json(offers) = list(node.clone(), NoParams {}).await?;
-    let absent =
-        || Refusal::new(StatusCode::NOT_FOUND, "checkpoint not found: see /v1/checkpoints for the list");
+    let absent = || {
+        Refusal::new(
+            StatusCode::NOT_FOUND,
+            ErrorCode::NotFound,
+            "checkpoint not found: see /v1/checkpoints for the list",
+        )
+    };
     let mut offers = offers.checkpoints.into_iter();
     let offer = offers.find(|offer| query.block.is_none_or(|block| block == offer.block));
     let (block, bytes) = match query.operator {

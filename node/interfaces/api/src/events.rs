@@ -5,6 +5,7 @@ mod subscribers;
 
 use std::sync::Arc;
 
+use api_client::ErrorCode;
 use axum::Json;
 use axum::http::StatusCode;
 use events::EventsError;
@@ -43,19 +44,22 @@ impl Events {
     }
 
     fn of(view: &impl NodeView) -> Result<&Self, Refusal> {
-        view.events().ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, "this node has no event log"))
+        view.events().ok_or_else(|| {
+            Refusal::new(StatusCode::NOT_FOUND, ErrorCode::RouteDisabled, "this node has no event log")
+        })
     }
 }
 
 impl From<EventsError> for Refusal {
     fn from(error: EventsError) -> Self {
-        let code = match error {
-            EventsError::ForeignCursor(_) => StatusCode::GONE,
-            EventsError::UnknownSubscriber(_) => StatusCode::NOT_FOUND,
-            EventsError::Stopping => StatusCode::SERVICE_UNAVAILABLE,
-            EventsError::Store(_) | EventsError::Row(_) => StatusCode::INTERNAL_SERVER_ERROR,
+        let (http, code) = match error {
+            EventsError::ForeignCursor(_) => (StatusCode::GONE, ErrorCode::ForeignCursor),
+            EventsError::UnknownSubscriber(_) => (StatusCode::NOT_FOUND, ErrorCode::NotFound),
+            EventsError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, ErrorCode::NodeStopping),
+            EventsError::Store(_) => (StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::StorageFailed),
+            EventsError::Row(_) => (StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::DataUnusable),
         };
-        Self::new(code, error.to_string())
+        Self::new(http, code, error.to_string())
     }
 }
 

@@ -29,7 +29,10 @@ impl IntoResponse for Metrics {
 
 impl Answer for Metrics {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![("200", json!({ "description": "The metrics", "content": { CONTENT_TYPE: {} } }))]
+        // Generators of clients do not know OpenMetrics, and would read the answer as an error in JSON.
+        let text = json!({ "schema": { "type": "string" } });
+        let content = json!({ CONTENT_TYPE: text, "text/plain": text });
+        vec![("200", json!({ "description": "The metrics", "content": content }))]
     }
 }
 

@@ -5,6 +5,7 @@
 use std::cmp::Reverse;
 use std::time::Instant;
 
+use api_client::ErrorCode;
 use axum::Json;
 use axum::http::StatusCode;
 use prometheus_client::registry::Registry;
@@ -97,7 +98,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, query: RewardsQuery) -> R
         if let Some(books) = view.books() {
             return books.answer(newest, &query.range(), &query.filter()).map(Json).map_err(|error| {
                 let why = format!("cannot read the rewards directory: {error}; check the data directory");
-                Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, why)
+                Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::StorageFailed, why)
             });
         }
         let ((from, to), began, mut parts) = (query.range().epochs(newest), Instant::now(), Vec::new());

@@ -6,9 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use api_client::Stakes;
+use api_client::{ErrorCode, Stakes};
 use axum::Json;
-use axum::http::StatusCode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::timeout;
@@ -61,9 +60,10 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> R
     let answer = timeout(MAX_WAIT, ask).await.ok().flatten();
     match answer.unwrap_or_else(|| Err("the beacon node has not answered yet: try again".to_owned())) {
         Ok(stakes) => Ok(Json(Stakes { stakes })),
-        Err(why) => {
-            Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, format!("beacon node query failed: {why}")))
-        }
+        Err(why) => Err(Refusal::unavailable(
+            ErrorCode::BeaconNodeUnavailable,
+            format!("beacon node query failed: {why}"),
+        )),
     }
 }
 

@@ -5,6 +5,7 @@ use std::hint::black_box;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use api_client::ErrorCode;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -62,7 +63,7 @@ impl Token {
     /// has its own words for that.
     pub(crate) fn challenge(asked: &HeaderMap) -> Response {
         let why = "missing or wrong API token: send that of api.token_file as `Authorization: Bearer TOKEN`, or as the password of any user";
-        let mut answer = Refusal::new(StatusCode::UNAUTHORIZED, why).into_response();
+        let mut answer = Refusal::new(StatusCode::UNAUTHORIZED, ErrorCode::Unauthorized, why).into_response();
         if !asked.contains_key("x-requested-with") {
             let basic = header::HeaderValue::from_static("Basic realm=\"Capstan\"");
             answer.headers_mut().append(header::WWW_AUTHENTICATE, basic);
@@ -76,11 +77,16 @@ impl Token {
             let has_token = headers.contains_key(header::AUTHORIZATION);
             return Err(Refusal::new(
                 if has_token { StatusCode::FORBIDDEN } else { StatusCode::UNAUTHORIZED },
+                ErrorCode::RouteDisabled,
                 "this route is disabled: set api.token_file and run `capstan reload`",
             ));
         };
         let why = "this route requires the token from api.token_file, as `Authorization: Bearer TOKEN`";
-        if expected.is_bearer(headers) { Ok(()) } else { Err(Refusal::new(StatusCode::UNAUTHORIZED, why)) }
+        if expected.is_bearer(headers) {
+            Ok(())
+        } else {
+            Err(Refusal::new(StatusCode::UNAUTHORIZED, ErrorCode::Unauthorized, why))
+        }
     }
 }
 

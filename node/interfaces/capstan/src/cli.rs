@@ -2,6 +2,7 @@
 
 mod groups;
 mod inputs;
+mod mistakes;
 
 use anyhow::Context;
 use clap::error::{ContextKind, ContextValue};
@@ -221,7 +222,7 @@ impl Cli {
             let cli = Self::from_arg_matches(&matches)?;
             Ok((cli, inputs::check(&tree, &matches)))
         });
-        parsed.unwrap_or_else(|error| usage_error(error).exit())
+        parsed.unwrap_or_else(|error| mistakes::exit(&usage_error(error)))
     }
 
     /// Runs the command.

@@ -14,7 +14,7 @@ use common::text::{NotText, Unopened};
 use common::{Unusable, files};
 use crypto::keystore::KeystoreError;
 use daemon::errors::{Decision, Problems};
-pub use daemon::errors::{decide, usage};
+pub use daemon::errors::{coded, decide, decide_as, usage};
 use journal::LogError;
 use keyshares::file::FileError;
 use registry::{RegistryError, SnapshotError};

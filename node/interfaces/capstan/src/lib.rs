@@ -1,10 +1,12 @@
 //! The program `capstan`: arguments, printing and exit codes.
 //!
 //! [`cli`] parses the arguments, [`commands`] call [`daemon`], [`staking`] or [`ceremony`], [`output`]
-//! prints, and [`exit`] chooses the exit code. [`ledger`] makes the reports on duties.
+//! prints, and [`exit`] chooses the exit code. For programs, [`codes`] names each error and [`schemas`]
+//! describes each result. [`ledger`] makes the reports on duties.
 
 pub mod chain;
 pub mod cli;
+pub mod codes;
 pub mod commands;
 #[cfg(test)]
 mod dkg;
@@ -13,6 +15,7 @@ pub mod exit;
 mod keystores;
 pub mod ledger;
 pub mod output;
+pub mod schemas;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,7 +1,8 @@
 //! Command output: results on standard output, everything else on standard error.
 //!
-//! With `--json` standard output holds exactly one JSON document: the result, or `{"error": {...}}` with the
-//! exit code. Notes and progress go to standard error in either form, so a pipe only ever sees results.
+//! With `--json` standard output holds exactly one JSON document: the result, or a [`Failure`]. Only types
+//! with a published schema can be printed. Notes and progress go to standard error in either form, so a pipe
+//! only ever sees results.
 //!
 //! Any text may hold other people's words, so control characters are escaped here, for all commands.
 
@@ -11,16 +12,59 @@ use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 use std::time::Duration;
 
+use alloy_primitives::B256;
+use api_client::ErrorCode;
 use common::escape;
 use daemon::errors::Problems;
 use indicatif::{ProgressBar, ProgressStyle};
+use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::codes::{code_of, transaction_of};
 use crate::exit::{Exit, is_reported};
+use crate::schemas::Published;
 
 /// Max bytes read of the user's reply to a prompt.
 const MAX_ANSWER: u64 = 4_096;
+
+/// What a command prints with `--json` when it fails before it has a result.
+#[derive(Serialize, JsonSchema)]
+pub struct Failure {
+    error: CommandError,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct CommandError {
+    code: ErrorCode,
+    /// Whether the same command may succeed later, and repeating it does nothing twice.
+    retryable: bool,
+    /// For people: what failed, and why.
+    message: String,
+    /// The causes in the message, each on its own, down to the first.
+    causes: Vec<String>,
+    exit_code: u8,
+    /// The transaction that was sent, if the error is about one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<api_client::schema::Hash>")]
+    transaction_hash: Option<B256>,
+}
+
+impl Failure {
+    fn new(error: &anyhow::Error, causes: &[String]) -> Self {
+        let code = code_of(error);
+        let error = CommandError {
+            code,
+            retryable: code.is_retryable(),
+            // The outermost part alone may be no more than a file's name.
+            message: causes.join(": "),
+            causes: causes.iter().skip(1).cloned().collect(),
+            exit_code: Exit::of(error).code(),
+            transaction_hash: transaction_of(error),
+        };
+        Self { error }
+    }
+}
 
 /// A command's output.
 #[derive(Debug, Clone, Copy)]
@@ -39,7 +83,7 @@ impl Output {
     ///
     /// # Errors
     /// Standard output cannot be written (a closed pipe is no error).
-    pub fn result<T: Serialize + ?Sized>(&self, value: &T, text: impl Display) -> anyhow::Result<()> {
+    pub fn result(&self, value: &impl Published, text: impl Display) -> anyhow::Result<()> {
         if self.json {
             return Ok(write_line(
                 &mut io::stdout().lock(),
@@ -54,7 +98,7 @@ impl Output {
     ///
     /// # Errors
     /// As [`Self::result`].
-    pub fn verbatim<T: Serialize + ?Sized>(&self, value: &T, text: &str) -> anyhow::Result<()> {
+    pub fn verbatim(&self, value: &impl Published, text: &str) -> anyhow::Result<()> {
         if self.json {
             self.result(value, "")
         } else {
@@ -67,8 +111,9 @@ impl Output {
     ///
     /// # Errors
     /// Standard output cannot be written, or is a closed pipe.
-    pub fn stream_line(&self, line: &str) -> io::Result<()> {
-        let line = if self.json { escape::json(line) } else { escape::line(line) };
+    pub fn stream_line(&self, value: &impl Published, text: impl Display) -> io::Result<()> {
+        let line = if self.json { serde_json::to_string(value)? } else { text.to_string() };
+        let line = if self.json { escape::json(&line) } else { escape::line(&line) };
         io::stdout().write_all(format!("{line}\n").as_bytes())
     }
 
@@ -123,10 +168,8 @@ impl Output {
             return exit;
         }
         if self.json {
-            let body = serde_json::json!({
-                "error": { "message": causes.first(), "causes": causes.get(1..), "exit_code": exit.code() }
-            });
-            let _ = write_line(&mut io::stdout().lock(), &escape::json(&format!("{body:#}")));
+            // A closed standard output cannot be reported.
+            let _ = self.result(&Failure::new(error, &causes), "");
         } else {
             let listed = error.downcast_ref().map(Problems::to_string);
             let shown = |cause: &String| match Some(cause) == listed.as_ref() {

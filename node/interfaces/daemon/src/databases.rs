@@ -4,11 +4,12 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
+use api_client::ErrorCode;
 use common::Reporter;
 use registry::{HistoryVersion, RegistryError};
 use store::{DatabaseFile, FileId, Generation, HistoryDb, RegistryDb, RegistryTable, StoreError};
 
-use crate::errors::decide;
+use crate::errors::decide_as;
 use crate::lock_wait::when_free;
 
 pub(crate) const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`. Only if there is no copy or backup, and no other instance of \
@@ -67,7 +68,10 @@ pub fn open_history(dir: &Path) -> anyhow::Result<HistoryDb> {
 }
 
 fn lost_history_error(dir: &Path, remedy: &str) -> anyhow::Error {
-    decide(format!("the slashing protection database is missing from {}: {remedy}", dir.display()))
+    decide_as(
+        ErrorCode::DataUnusable,
+        format!("the slashing protection database is missing from {}: {remedy}", dir.display()),
+    )
 }
 
 fn is_absent(path: &Path) -> bool {
@@ -122,10 +126,10 @@ pub fn unopened(error: StoreError) -> anyhow::Error {
     if !matches!(error, StoreError::Engine { .. }) || error.may_pass() {
         return error.into();
     }
-    decide(format!(
-        "{error}. If those are fine, the file is damaged: {}",
-        store::remedy(DatabaseFile::History)
-    ))
+    decide_as(
+        ErrorCode::DataUnusable,
+        format!("{error}. If those are fine, the file is damaged: {}", store::remedy(DatabaseFile::History)),
+    )
 }
 
 #[cfg(test)]

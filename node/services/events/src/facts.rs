@@ -27,7 +27,7 @@ macro_rules! facts {
 
             /// Each type with its meaning and the schema of its data.
             pub(crate) fn describe(generator: &mut SchemaGenerator) -> Vec<(&'static str, &'static str, Schema)> {
-                vec![$(($kind, $meaning, generator.subschema_for::<$data>())),+]
+                vec![$(($kind, $meaning, <$data>::json_schema(generator))),+]
             }
         }
     };
@@ -77,6 +77,7 @@ facts! {
 }
 
 #[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
 pub(crate) struct Account(#[schemars(pattern("^0x[0-9a-f]{40}$"))] String);
 
 impl From<Address> for Account {

@@ -27,7 +27,7 @@ pub use event::Event;
 pub use facts::TYPES;
 pub use filter::{Filter, FilterText};
 pub use log::{EventLog, LogStatus, Page, Retention};
-pub use schema::schemas;
+pub use schema::{describe_data, schemas};
 
 #[cfg(test)]
 mod tests;

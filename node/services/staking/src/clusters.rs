@@ -2,6 +2,7 @@
 
 use alloy_primitives::{Address, U256};
 use contracts_abi::Cluster;
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use types::{OperatorId, PublicKeyBytes};
 
@@ -10,10 +11,11 @@ use crate::chain::{Asset, Funds, Money, Proof, Registry};
 use crate::{Result, Selected, Staking};
 
 /// What the registry holds for an owner.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct OwnerState {
     /// The account.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// The nonce that the shares of its next registration must be signed for.
     pub nonce: u64,
@@ -23,6 +25,7 @@ pub struct OwnerState {
     /// registration, the nonce is too low.
     pub unchecked_blocks: u64,
     /// Where its validators' block rewards go.
+    #[schemars(with = "api_client::schema::Address")]
     pub fee_recipient: Address,
     /// Every cluster that it has ever had, ordered by operators.
     #[serde(skip)]
@@ -30,10 +33,11 @@ pub struct OwnerState {
 }
 
 /// A cluster, its validators and its runway.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ClusterStatus {
     /// Its owner.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// Its operators, as a contract call needs them.
     pub operators: Vec<OperatorId>,
@@ -50,6 +54,7 @@ pub struct ClusterStatus {
     /// Liquidatable once the oracles report its effective balance.
     pub is_liquidatable_after_report: bool,
     /// The owner's fee recipient.
+    #[schemars(with = "api_client::schema::Address")]
     pub fee_recipient: Address,
     /// What it pays in.
     pub asset: Asset,
@@ -71,21 +76,24 @@ pub struct ClusterStatus {
 
 /// The contract's struct `Cluster`. In JSON it has the contract's names, so that ABI encoders take it as it
 /// is, and numbers that JavaScript would round are text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterState {
     /// Validators in the cluster.
     pub validator_count: u32,
     /// The network fee index at the last settlement.
     #[serde(serialize_with = "as_text")]
+    #[schemars(with = "api_client::schema::Decimal")]
     pub network_fee_index: u64,
     /// The sum of the operators' fee indices at the last settlement.
     #[serde(serialize_with = "as_text")]
+    #[schemars(with = "api_client::schema::Decimal")]
     pub index: u64,
     /// `false` if the cluster is liquidated.
     pub active: bool,
     /// The balance at the last settlement, in base units.
     #[serde(serialize_with = "as_text")]
+    #[schemars(with = "api_client::schema::Decimal")]
     pub balance: U256,
 }
 

@@ -7,6 +7,7 @@ use alloy_primitives::Address;
 use common::words::{listed, plural};
 use contracts_abi::call::validator;
 use contracts_abi::{Call, ClusterRef};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -53,7 +54,7 @@ pub(crate) struct Departure<'a> {
 }
 
 /// The result of an exit or a removal.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ValidatorsLeft {
     #[serde(skip)]
     work: Work,

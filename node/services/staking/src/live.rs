@@ -50,7 +50,7 @@ impl Registry {
             live.extend(older.live);
         }
         if seen < LEAST_SEEN {
-            return Err(Error::Beacon(BeaconFailure(format!(
+            return Err(Error::Beacon(BeaconFailure::new(format!(
                 "liveness check inconclusive, as it saw only {} % of other validators attest",
                 seen / 10
             ))));

@@ -11,6 +11,7 @@ use alloy_primitives::{Address, U256};
 use api_client::Stake;
 use common::words::plural;
 use contracts_abi::Call;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::PublicKeyBytes;
 
@@ -28,7 +29,7 @@ const LEAST_OFFER: u64 = WEI_PER_GWEI;
 const PER_SAFE_FILE: usize = 25;
 
 /// An execution layer request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(tag = "request", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Request {
@@ -145,7 +146,7 @@ impl Default for RequestLimits {
 }
 
 /// The result of the request for one validator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct RequestOutcome {
     /// The validator.
@@ -158,13 +159,14 @@ pub struct RequestOutcome {
 }
 
 /// The results of the requests.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Requested {
     /// The request.
     #[serde(flatten)]
     pub request: Request,
     /// The withdrawal address.
+    #[schemars(with = "api_client::schema::Address")]
     pub from: Address,
     /// One for each validator that needed it, in order.
     pub transactions: Vec<RequestOutcome>,

@@ -25,7 +25,7 @@ impl Risk {
         }
         match check.await {
             Err(why @ (Error::NoBeacon | Error::Beacon(_))) => {
-                Err(Error::Unchecked { risk: self, why: why.to_string() })
+                Err(Error::Unchecked { risk: self, why: why.to_string(), cause: why.code() })
             }
             checked => checked,
         }

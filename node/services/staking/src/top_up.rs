@@ -6,6 +6,7 @@ use alloy_primitives::Address;
 use common::words::listed;
 use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::OperatorId;
 
@@ -38,12 +39,13 @@ impl TopUp {
 }
 
 /// The result of a top-up.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ToppedUp {
     /// A description of the call; `None` if there was nothing to pay.
     pub action: Option<String>,
     /// The paying account.
+    #[schemars(with = "api_client::schema::Address")]
     pub from: Address,
     /// The amount paid.
     pub amount: Money,

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use api_client::ErrorCode;
 use axum::Json;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{Event, KeepAlive, Sse};
@@ -77,6 +78,7 @@ impl Events {
         self.followers.clone().try_acquire_owned().map_err(|_| {
             Refusal::new(
                 StatusCode::TOO_MANY_REQUESTS,
+                ErrorCode::Busy,
                 format!("too many streaming or waiting readers (limit {MAX_FOLLOWERS}): poll without `wait`"),
             )
         })
@@ -112,7 +114,10 @@ impl IntoResponse for EventStream {
 impl Answer for EventStream {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
         let description = "Endless stream: `data` is an Event, `id` is the event's cursor";
-        vec![("200", json!({ "description": description, "content": { "text/event-stream": {} } }))]
+        vec![(
+            "200",
+            json!({ "description": description, "content": { "text/event-stream": { "schema": { "type": "string" } } } }),
+        )]
     }
 }
 

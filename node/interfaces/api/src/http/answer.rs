@@ -1,5 +1,6 @@
 //! Responses and errors.
 
+use api_client::ErrorCode;
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -35,7 +36,10 @@ pub(crate) fn json_response<T: JsonSchema>(description: &str, schemas: &mut Sche
 #[error("{error}")]
 pub(crate) struct Refusal {
     #[serde(skip)]
-    code: StatusCode,
+    http: StatusCode,
+    code: ErrorCode,
+    /// Whether the same request may succeed later.
+    retryable: bool,
     /// The text of the HTTP status.
     status: &'static str,
     /// What is wrong and what to do.
@@ -43,28 +47,38 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    pub(crate) fn new(code: StatusCode, why: impl Into<String>) -> Self {
-        Self { code, status: code.canonical_reason().unwrap_or_default(), error: why.into() }
+    pub(crate) fn new(http: StatusCode, code: ErrorCode, why: impl Into<String>) -> Self {
+        let status = http.canonical_reason().unwrap_or_default();
+        Self { http, code, retryable: code.is_retryable(), status, error: why.into() }
+    }
+
+    /// A 503, for what may pass.
+    pub(crate) fn unavailable(code: ErrorCode, why: impl Into<String>) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, code, why)
+    }
+
+    pub(crate) fn stopping() -> Self {
+        Self::unavailable(ErrorCode::NodeStopping, "the node is stopping")
     }
 
     pub(crate) fn bad_request(why: impl Into<String>) -> Self {
-        Self::new(StatusCode::BAD_REQUEST, why)
+        Self::new(StatusCode::BAD_REQUEST, ErrorCode::InvalidArgument, why)
     }
 
     pub(crate) fn internal(error: impl std::fmt::Display) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::Failed, error.to_string())
     }
 }
 
 impl From<ViewError> for Refusal {
     fn from(error: ViewError) -> Self {
-        Self::internal(error)
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, ErrorCode::StorageFailed, error.to_string())
     }
 }
 
 impl IntoResponse for Refusal {
     fn into_response(self) -> Response {
-        let challenge = (self.code == StatusCode::UNAUTHORIZED).then_some([("www-authenticate", "Bearer")]);
-        (self.code, challenge, Json(self)).into_response()
+        let challenge = (self.http == StatusCode::UNAUTHORIZED).then_some([("www-authenticate", "Bearer")]);
+        (self.http, challenge, Json(self)).into_response()
     }
 }

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use axum::http::StatusCode;
 use tokio::sync::{Mutex, Semaphore};
 use types::Slot;
 
@@ -67,7 +66,7 @@ impl<V: NodeView> Node<V> {
             let _turn = turn;
             work(&view)
         });
-        done.await.map_err(|_| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping"))?
+        done.await.map_err(|_| Refusal::stopping())?
     }
 
     /// Statistics up to `slot`. They read thousands of records, so they are computed once per slot and

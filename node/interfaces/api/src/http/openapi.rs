@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::probes::is_probe;
+use crate::schema::schema_settings;
 
 pub(crate) struct Document {
     /// Operations by path and method.
@@ -18,7 +18,7 @@ pub(crate) struct Document {
 
 impl Document {
     pub(crate) fn new() -> Self {
-        let mut settings = SchemaSettings::draft2020_12().for_serialize();
+        let mut settings = schema_settings().for_serialize();
         settings.definitions_path = "/components/schemas".into();
         Self { paths: BTreeMap::new(), answers: settings.into_generator() }
     }
@@ -61,13 +61,15 @@ impl Document {
     }
 
     pub(crate) fn to_json(&self) -> Value {
+        let mut answers = self.answers.clone();
+        events::describe_data(&mut answers);
         let mut document = json!({
             "openapi": "3.1.0",
             "info": { "title": "Capstan", "version": env!("CARGO_PKG_VERSION") },
             "paths": self.paths,
             "security": [{}, { "token": [] }, { "login": [] }],
             "components": {
-                "schemas": self.answers.definitions(),
+                "schemas": answers.take_definitions(true),
                 "securitySchemes": {
                     "token": {
                         "type": "http",
@@ -94,7 +96,7 @@ fn params_schema<Q: JsonSchema>() -> Schema {
             schema.ensure_object().entry("maximum").or_insert(u64::MAX.into());
         }
     });
-    let mut settings = SchemaSettings::draft2020_12().with_transform(limit);
+    let mut settings = schema_settings().with_transform(limit);
     (settings.inline_subschemas, settings.meta_schema) = (true, None);
     settings.into_generator().into_root_schema_for::<Q>()
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use api_client::ErrorCode;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::extract::{DefaultBodyLimit, Query, State};
@@ -109,9 +110,11 @@ impl<V: NodeView> RouteTable<V> {
         let known = format!("unknown route; available routes: {}", self.document.paths().join(", "));
         let wrong_method = "method not allowed: the Allow header lists this route's methods";
         self.router
-            .fallback(move || async move { Refusal::new(StatusCode::NOT_FOUND, known) })
+            .fallback(
+                move || async move { Refusal::new(StatusCode::NOT_FOUND, ErrorCode::UnknownRoute, known) },
+            )
             .method_not_allowed_fallback(move || async move {
-                Refusal::new(StatusCode::METHOD_NOT_ALLOWED, wrong_method)
+                Refusal::new(StatusCode::METHOD_NOT_ALLOWED, ErrorCode::MethodNotAllowed, wrong_method)
             })
             .layer(DefaultBodyLimit::max(MAX_BODY))
             .with_state(Node::new(view))

@@ -5,6 +5,7 @@
 
 use std::net::IpAddr;
 
+use api_client::ErrorCode;
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, StatusCode, Version, header};
 use rustls::client::verify_server_name;
@@ -47,7 +48,7 @@ impl OwnHosts {
 
     pub(super) fn refusal() -> Refusal {
         let why = "host name not allowed: use the node's IP address, or add the name to api.allowed_hosts";
-        Refusal::new(StatusCode::FORBIDDEN, why)
+        Refusal::new(StatusCode::FORBIDDEN, ErrorCode::ForeignHost, why)
     }
 }
 

@@ -13,7 +13,6 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, HttpBody};
 use axum::extract::Request;
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use common::connections::{MAX_HEAD, Place, holding};
 use futures::{FutureExt, StreamExt, stream};
@@ -74,9 +73,8 @@ impl Requests {
         let is_probe = is_probe(request.uri().path());
         let mut request = if is_probe { request.map(|_| Body::empty()) } else { request };
         let has_body = !request.body().is_end_stream();
-        let stopping = || Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the node is stopping");
         let turns = Arc::clone(if has_body { &self.body_turns } else { &self.turns });
-        let mut turn = turns.acquire_owned().await.map_err(|_| stopping())?;
+        let mut turn = turns.acquire_owned().await.map_err(|_| Refusal::stopping())?;
         let answering = place.answering();
         if has_body {
             let (body, length) = read_body(std::mem::take(request.body_mut())).await;
@@ -84,13 +82,13 @@ impl Requests {
             // A small body takes no more memory than headers. Event readers are long-lived and have their own
             // limit.
             if length <= MAX_HEAD || request.uri().path().starts_with("/v1/events") {
-                turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| stopping())?;
+                turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_| Refusal::stopping())?;
             }
         }
         let work = routes.call(request);
         match AbortOnDropHandle::new(self.work.spawn(work)).await {
             Ok(answer) => Ok(holding(answer.into_response(), (turn, answering))),
-            Err(error) if error.is_cancelled() => Err(stopping()),
+            Err(error) if error.is_cancelled() => Err(Refusal::stopping()),
             Err(_) => Err(Refusal::internal("the request failed: see the node's log")),
         }
     }

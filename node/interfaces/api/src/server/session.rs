@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use api_client::ErrorCode;
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use common::connections::Connection;
@@ -34,7 +35,9 @@ pub(super) async fn run(
     // Plain HTTP: the sender would not understand a TLS alert.
     if first[0].is_ascii_uppercase() {
         let why = "this port speaks HTTPS only: use https://, or give a command the node's --config";
-        let refuse = move |_, _| async move { Refusal::new(StatusCode::BAD_REQUEST, why).into_response() };
+        let refuse = move |_, _| async move {
+            Refusal::new(StatusCode::BAD_REQUEST, ErrorCode::TlsFailed, why).into_response()
+        };
         return connection.serve(stream, refuse).await;
     }
     let left = HANDSHAKE_TIMEOUT.saturating_sub(began.elapsed());

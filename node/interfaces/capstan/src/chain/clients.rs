@@ -153,7 +153,8 @@ impl ChainArgs {
         }
         Err(match (first_failure, self.default_file()?) {
             (Some(error), Some(file)) => {
-                anyhow::Error::new(error).context(format!("using {}", file.display()))
+                out.note(format_args!("using {}", file.display()));
+                error.into()
             }
             (Some(error), None) => error.into(),
             (None, None) if self.config.is_none() => usage(format!(

@@ -8,6 +8,7 @@
 use std::fmt::{self, Display, Write as _};
 
 use daemon::config::{Loaded, Row};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::doctor::report::{Finding, Grade};
@@ -16,7 +17,7 @@ use crate::exit::{Exit, reported};
 use crate::output::Output;
 
 /// A finding, by what it means for a start.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Check {
     what: &'static str,
     ok: bool,
@@ -39,8 +40,8 @@ impl From<Finding> for Check {
 }
 
 /// The whole report.
-#[derive(Debug, Serialize)]
-struct Report {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Report {
     ok: bool,
     config: Vec<Row>,
     checks: Vec<Check>,

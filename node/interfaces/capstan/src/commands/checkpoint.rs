@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
+use api_client::checkpoints::Offer;
 use clap::Subcommand;
 use daemon::checkpoints::{show, write};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::commands::node_args::{default_config, load_config};
 use crate::output::Output;
@@ -49,6 +51,13 @@ Examples:
     },
 }
 
+/// The checkpoints of one source.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Listed {
+    /// Newest first.
+    checkpoints: Vec<Offer>,
+}
+
 /// Runs the command.
 ///
 /// # Errors
@@ -62,7 +71,7 @@ pub async fn run(command: CheckpointCommand, out: Output) -> anyhow::Result<()> 
         CheckpointCommand::Show { source } => {
             let all = show(&source).await?;
             let text: Vec<_> = all.iter().map(ToString::to_string).collect();
-            out.result(&json!({ "checkpoints": all }), text.join("\n\n"))
+            out.result(&Listed { checkpoints: all }, text.join("\n\n"))
         }
     }
 }

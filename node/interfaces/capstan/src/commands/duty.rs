@@ -1,10 +1,11 @@
 //! `capstan duty` and `capstan duties`: what happened to duties, and why.
 
+use api_client::ErrorCode;
 use clap::Args;
 use journal::{DutyRole, Selection};
 use types::Slot;
 
-use crate::exit::usage;
+use crate::exit::{coded, usage};
 use crate::ledger::digest::{DigestBuilder, Listing, Validator, selection};
 use crate::ledger::progress::LateProgress;
 use crate::ledger::report::Report;
@@ -109,7 +110,7 @@ pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
     if records.is_empty() {
         let is_empty = source.of_slot(slot, &Selection::default()).await?.is_empty();
         let newest = source.newest().await?;
-        anyhow::bail!(no_records_message(slot, newest, is_empty, &source.name()));
+        anyhow::bail!(coded(ErrorCode::NotFound, no_records_message(slot, newest, is_empty, &source.name())));
     }
     let report = Report::new(slot, source.name(), records);
     out.result(&report, &report)
@@ -138,7 +139,9 @@ pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
         Some(slot) => Some(Slot(slot)),
         None => source.newest().await?,
     };
-    let Some(to) = newest else { anyhow::bail!("no duties recorded in {}", source.name()) };
+    let Some(to) = newest else {
+        anyhow::bail!(coded(ErrorCode::NotFound, format!("no duties recorded in {}", source.name())))
+    };
     let from = args.from_slot.map_or_else(|| to.saturating_sub(DEFAULT_SLOTS.saturating_sub(1)), Slot);
     if from > to {
         return Err(usage(format!("--from-slot {from} is after the last slot, {to}")));

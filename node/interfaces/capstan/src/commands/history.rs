@@ -18,6 +18,7 @@ use daemon::config::Loaded;
 use daemon::databases::{note_migration, refuse_lost_history, unopened};
 use daemon::history_file;
 use daemon::setup::{beacon_settings, rules};
+use schemars::JsonSchema;
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, StoreError};
 use types::ChainRules;
@@ -229,7 +230,7 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
 }
 
 /// Counts of the imported keys that are not known shares of this operator.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct OtherKeys {
     /// Keys of whole validators that this operator holds shares of.
     whole_validators: usize,
@@ -248,8 +249,8 @@ impl OtherKeys {
     }
 }
 
-#[derive(Serialize)]
-struct Imported<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Imported<'a> {
     file: &'a Path,
     data_dir: PathBuf,
     /// The import made the directory.
@@ -301,14 +302,14 @@ impl Display for Imported<'_> {
     }
 }
 
-#[derive(Serialize)]
-struct Exported<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Exported<'a> {
     file: &'a Path,
     shares: usize,
 }
 
-#[derive(Serialize)]
-struct Shown {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Shown {
     /// The history's chain; `None` before the first start.
     genesis_validators_root: Option<String>,
     shares: Vec<ShownShare>,
@@ -316,7 +317,7 @@ struct Shown {
     slashable_pairs: usize,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct ShownShare {
     share: String,
     /// `None` if the share was only imported.

@@ -7,6 +7,8 @@ use anyhow::Context;
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 use clap_mangen::Man;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use crate::cli::Cli;
 use crate::output::Output;
@@ -28,6 +30,19 @@ pub struct ManpagesArgs {
     pub out: PathBuf,
 }
 
+/// A shell's completions.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Script {
+    script: String,
+}
+
+/// The manual pages that were written.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Pages {
+    /// Their number.
+    pages: usize,
+}
+
 /// Prints the script.
 ///
 /// # Errors
@@ -37,7 +52,7 @@ pub fn completions(args: &CompletionsArgs, out: Output) -> anyhow::Result<()> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "capstan", &mut script);
     let script = String::from_utf8(script)?;
-    out.verbatim(&serde_json::json!({ "script": script }), &script)
+    out.verbatim(&Script { script: script.clone() }, &script)
 }
 
 /// Writes the pages.
@@ -49,7 +64,7 @@ pub fn manpages(args: &ManpagesArgs, out: Output) -> anyhow::Result<()> {
     root.build();
     let place = args.out.display();
     let pages = write_pages(&root, &args.out).with_context(|| format!("cannot write to {place} (--out)"))?;
-    out.result(&serde_json::json!({ "pages": pages }), format_args!("wrote {pages} manual pages to {place}"))
+    out.result(&Pages { pages }, format_args!("wrote {pages} manual pages to {place}"))
 }
 
 /// Writes the pages of a command and of all below it, and returns their number.

@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use common::networks::by_name_or_file;
 use daemon::keys::network_key::{create, read};
 use network::{Place, RecordContent, SubnetBits, TrustedPeer};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::Epoch;
 
@@ -61,14 +62,14 @@ pub struct ShowArgs {
     pub network: String,
 }
 
-#[derive(Serialize)]
-struct CreatedKey<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CreatedKey<'a> {
     file: &'a Path,
     peer_id: String,
 }
 
-#[derive(Serialize)]
-struct Shown {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Shown {
     peer_id: String,
     enr: String,
     /// Entry for peers' `p2p.trusted_peers`.

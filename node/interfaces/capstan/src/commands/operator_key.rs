@@ -9,6 +9,7 @@ use crypto::keystore::encrypt_operator_key;
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use daemon::keys::operator_key::parse;
 use daemon::keys::password;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::output::Output;
@@ -62,8 +63,8 @@ pub struct ShowArgs {
 }
 
 /// The result of both commands.
-#[derive(Serialize)]
-struct Shown<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Shown<'a> {
     file: &'a Path,
     public_key: String,
     public_key_sha256: String,

@@ -2,6 +2,7 @@
 
 use alloy_primitives::Address;
 use anyhow::ensure;
+use api_client::ErrorCode;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use common::address;
@@ -13,7 +14,7 @@ use types::OperatorId;
 
 use super::staking_help as help;
 use crate::chain::args::{CallArgs, call_and_print};
-use crate::exit::usage;
+use crate::exit::{coded, usage};
 use crate::output::Output;
 
 /// The calls of `capstan operator ...`
@@ -206,9 +207,14 @@ fn remove(args: &RemoveArgs, terms: &OperatorTerms, caller: &Caller<'_>) -> anyh
     let validators = terms.validators.saturating_add(terms.legacy_validators);
     ensure!(
         validators == 0 || args.allow_live,
-        "the operator still has {}, whose committees may be left without a quorum: have the owners move or remove them, or \
+        coded(
+            ErrorCode::OperatorInUse,
+            format!(
+                "the operator still has {}, whose committees may be left without a quorum: have the owners move or remove them, or \
          pass --allow-live",
-        plural(validators, "validator")
+                plural(validators, "validator")
+            )
+        )
     );
     caller.confirm("the operator's key can never be registered again")?;
     Ok(Action::new("remove", operator::remove(args.of.id.get())))
@@ -252,7 +258,7 @@ async fn withdraw(args: &WithdrawArgs, registry: &Registry, caller: &Caller<'_>)
             (registry.earnings(id, Asset::Eth).await?, registry.earnings(id, Asset::Ssv).await?);
         ensure!(
             !ether.units.is_zero() || !tokens.units.is_zero(),
-            "operator {id} has no earnings to withdraw"
+            coded(ErrorCode::NothingToWithdraw, format!("operator {id} has no earnings to withdraw"))
         );
         return Ok(Action::new("withdraw all earnings", operator::withdraw_both_earnings(id.get())));
     }

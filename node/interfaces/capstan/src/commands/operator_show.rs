@@ -7,6 +7,7 @@ use alloy_primitives::Address;
 use clap::Args;
 use common::time::iso8601;
 use common::words::by_count;
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::chain::{Asset, Money};
 use types::OperatorId;
@@ -24,9 +25,10 @@ pub struct OperatorShowArgs {
     chain: ChainArgs,
 }
 
-#[derive(Serialize)]
-struct Shown {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Shown {
     id: OperatorId,
+    #[schemars(with = "api_client::schema::Address")]
     owner: Address,
     is_removed: bool,
     asset: Asset,
@@ -37,11 +39,13 @@ struct Shown {
     validators: u32,
     legacy_validators: u32,
     is_private: bool,
+    #[schemars(with = "Vec<api_client::schema::Address>")]
     whitelist: Vec<Address>,
+    #[schemars(with = "Option<api_client::schema::Address>")]
     whitelisting_contract: Option<Address>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Declared {
     fee: Money,
     execute_from: String,

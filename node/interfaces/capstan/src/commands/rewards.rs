@@ -2,13 +2,14 @@
 
 use anyhow::{Context, ensure};
 use api::RewardsQuery;
+use api_client::ErrorCode;
 use api_client::Method;
 use clap::{Args, ValueEnum};
 use common::time::iso8601;
 use rewards::{Amounts, Books, Day, Joined, REWARDS_DELAY, Range, RewardTable, Rewards, ether, ether_of_wei};
 use serde_json::json;
 
-use crate::exit::usage;
+use crate::exit::{coded, usage};
 use crate::ledger::progress::LateProgress;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -217,7 +218,7 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> a
         let rest = part.rest_to_epoch;
         ensure!(
             range.to_epoch.is_none_or(|to| first <= Some(to) && rest < Some(to)),
-            "the node returned different epochs than requested"
+            coded(ErrorCode::UnexpectedAnswer, "the node returned different epochs than requested")
         );
         if let Some(((first, last), wanted)) = part.span().zip(first_epoch(&range, &part)) {
             let begin = || (LateProgress::new(out, "epochs read", last.saturating_sub(wanted)), last);

@@ -17,6 +17,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
 use super::node_args::{default_config, if_exists, none_with, trust_ca_file};
+use crate::codes::code_of;
 use crate::exit::{Exit, decide};
 use crate::output::Output;
 
@@ -253,7 +254,9 @@ fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| Exit::of(error).code()))
+    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| {
+        (Exit::of(error).code(), code_of(error))
+    }))
 }
 
 #[cfg(test)]

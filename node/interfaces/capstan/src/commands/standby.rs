@@ -1,17 +1,19 @@
 //! `capstan standby`: creates or dissolves a standby group.
 
+use api_client::ErrorCode;
 use clap::Subcommand;
 use common::words::plural;
 use daemon::config::Loaded;
 use daemon::databases::{note_migration, unopened};
 use daemon::setup::{operator_public_key, rules};
 use daemon::tasks::standby_group::{group, with_exit_code};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 use standby::Group;
 use store::{DatabaseFile, HistoryDb, StoreError};
 
 use super::node_args::NodeArgs;
-use crate::exit::{decide, usage};
+use crate::exit::{decide_as, usage};
 use crate::output::Output;
 
 /// `capstan standby ...`
@@ -62,15 +64,30 @@ fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
             note_migration(history.was_migrated(), DatabaseFile::History, &dir, out);
             Ok((group, history))
         }
-        Err(StoreError::InUse { .. }) => {
-            Err(decide(format!("a node is running on {}: stop it first", dir.display())))
-        }
+        Err(StoreError::InUse { .. }) => Err(decide_as(
+            ErrorCode::NodeRunning,
+            format!("a node is running on {}: stop it first", dir.display()),
+        )),
         Err(StoreError::Missing { .. }) => Err(usage(format!(
             "{} has no slashing protection database: use the machine that signed last. For a new operator, start the node once first",
             dir.display()
         ))),
         Err(error) => Err(unopened(error)),
     }
+}
+
+/// A new standby group.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Created {
+    /// The rows of slashing protection data that etcd was given.
+    rows: usize,
+}
+
+/// This machine has left its standby group.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Dissolved {
+    /// False if etcd did not answer: the other machines must then stay stopped.
+    removed_from_etcd: bool,
 }
 
 /// Runs the command.
@@ -86,7 +103,7 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
                 "standby group created with {} of slashing protection data: start this node, then the other machines",
                 plural(rows, "row")
             );
-            out.result(&json!({ "rows": rows }), text)
+            out.result(&Created { rows }, text)
         }
         StandbyCommand::Dissolve { node, force } => {
             let (group, history) = open(&node, out)?;
@@ -98,7 +115,7 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
                  alongside this machine when etcd is back."
             };
             out.result(
-                &json!({ "removed_from_etcd": is_removed }),
+                &Dissolved { removed_from_etcd: is_removed },
                 format!(
                     "This machine has left its standby group: remove [standby] to run it alone.\n{others}"
                 ),

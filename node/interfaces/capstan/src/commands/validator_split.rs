@@ -13,6 +13,7 @@ use common::words::{by_count, plural};
 use daemon::keys::password;
 use keyshares::batches::{self, BatchFile};
 use keyshares::file::{PLAIN_VERSION, PROVEN_VERSION, has_proofs, version_of};
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::{ShareLayout, Shares, Split, Staking, ValidatorKey};
 use types::{OperatorId, PublicKeyBytes};
@@ -66,13 +67,15 @@ pub struct ValidatorSplitArgs {
 }
 
 /// What the command did.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ValidatorsSplit {
     /// The keyshares file.
     pub file: PathBuf,
     /// The file split by transaction, in registration order; empty if one transaction is enough.
+    #[schemars(with = "Vec<BatchSchema>")]
     pub batches: Vec<BatchFile>,
     /// The validators' owner.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// The first committee.
     pub operators: Vec<OperatorId>,
@@ -84,8 +87,18 @@ pub struct ValidatorsSplit {
     pub unchecked_blocks: u64,
 }
 
+/// A numbered keyshares file, which one transaction registers.
+#[derive(JsonSchema)]
+#[schemars(rename = "BatchFile")]
+#[expect(dead_code, reason = "it describes the type of `keyshares`, which has no schemas")]
+struct BatchSchema {
+    file: PathBuf,
+    validators: usize,
+    first_nonce: u64,
+}
+
 /// One validator of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct SplitValidator {
     /// Its key.
     pub public_key: PublicKeyBytes,

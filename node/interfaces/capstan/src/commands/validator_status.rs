@@ -3,6 +3,7 @@
 use std::fmt;
 
 use clap::Args;
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::{Selected, Staking, ValidatorStatus};
 
@@ -43,8 +44,8 @@ pub struct ValidatorStatusArgs {
     of: BeaconSelectionArgs,
 }
 
-#[derive(Serialize)]
-struct Statuses {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Statuses {
     validators: Vec<ValidatorStatus>,
 }
 

@@ -7,6 +7,7 @@
 
 use duty::FailureReason;
 use journal::{DutyRecord, DutyRole, Outcome, Party, RoundSpan, Times, Wait, quorum_time};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{OperatorId, Round};
 
@@ -17,7 +18,7 @@ pub const LATE: u64 = 150_000;
 const SLOW: u64 = 1_000_000;
 
 /// Something that every operator of the committee does for a duty.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
     /// A partial signature before consensus.
@@ -70,7 +71,7 @@ impl Step {
 }
 
 /// An operator that did not do its part.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Missing {
     /// Who.
     pub operator: OperatorId,
@@ -79,7 +80,7 @@ pub struct Missing {
 }
 
 /// An operator that was late.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Late {
     /// Who.
     pub operator: OperatorId,
@@ -103,7 +104,7 @@ impl Late {
 }
 
 /// A duty's missing and late operators.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Account {
     /// The missing operators.
     pub missing: Vec<Missing>,

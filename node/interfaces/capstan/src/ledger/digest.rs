@@ -6,6 +6,7 @@ use std::fmt::{self, Display};
 use common::table::{Column, Table};
 use duty::{FailureReason, Warning};
 use journal::{DutyRecord, DutyRole, Outcome, Selection};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{PublicKeyBytes, Slot, ValidatorIndex};
 
@@ -73,7 +74,7 @@ impl Listing {
 }
 
 /// Tally of a reason or warning.
-#[derive(Debug, PartialEq, Eq, Serialize)]
+#[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Count {
     /// Its name.
     pub name: String,
@@ -84,7 +85,7 @@ pub struct Count {
 }
 
 /// A summary of a range's duties.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Serialize, JsonSchema)]
 pub struct Digest {
     /// The first slot.
     pub from_slot: Slot,

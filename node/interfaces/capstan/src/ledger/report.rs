@@ -9,6 +9,7 @@ use std::fmt::{self, Display};
 use common::words::{list, named};
 use duty::{DutyPhase, FailureReason, Warning};
 use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, PayloadState, StartCause};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{CommitteeId, OperatorId, Slot};
 
@@ -18,7 +19,7 @@ use super::waits;
 use super::words::{duties, duty, operators, seconds};
 
 /// A slot's duties.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct Report {
     /// The slot.
     pub slot: Slot,
@@ -29,7 +30,7 @@ pub struct Report {
 }
 
 /// One duty with its explanation.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct ExplainedDuty {
     /// The record.
     #[serde(flatten)]

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use api::DutiesQuery;
+use api_client::ErrorCode;
 use api_client::{Client, Method, RequestBuilder};
 use clap::Args;
 use daemon::config::NodeConfig;
@@ -14,7 +15,7 @@ use types::Slot;
 
 use super::endpoint::{Endpoint, is_about_access, parse_url, read_token_file};
 use crate::commands::node_args::{default_config, locate, none_with};
-use crate::exit::{decide, usage};
+use crate::exit::{coded, decide_as, usage};
 use crate::output::Output;
 
 /// Max response bytes; far above the largest page of duty records.
@@ -225,7 +226,10 @@ impl Source {
                 if next.is_none() {
                     break;
                 }
-                anyhow::ensure!(next != query.after, "the node repeats a page of duties: check --api-url");
+                anyhow::ensure!(
+                    next != query.after,
+                    coded(ErrorCode::UnexpectedAnswer, "the node repeats a page of duties: check --api-url")
+                );
                 query.after = next;
             }
         }
@@ -290,8 +294,11 @@ fn duties_query(from: Slot, to: Slot, selection: &Selection) -> DutiesQuery {
 }
 
 fn in_use_error(dir: &Path) -> anyhow::Error {
-    decide(format!(
-        "a node is running on {}: query its API (--api-url, or the api settings in --config), or stop the node",
-        dir.display()
-    ))
+    decide_as(
+        ErrorCode::NodeRunning,
+        format!(
+            "a node is running on {}: query its API (--api-url, or the api settings in --config), or stop the node",
+            dir.display()
+        ),
+    )
 }

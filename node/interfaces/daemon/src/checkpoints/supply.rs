@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use api_client::ErrorCode;
 use api_client::checkpoints::{Offer, Offers, Proofs, Source, Sources};
 use checkpoint::{Archive, CheckpointError, Coverage, Head, ProofStore, Wanted};
 use common::{Backoff, Reporter, files};
@@ -23,7 +24,7 @@ use types::NetworkRules;
 use url::Url;
 
 use crate::config::NodeConfig;
-use crate::errors::usage;
+use crate::errors::{coded, usage};
 
 /// Proof requests per second, two per block: for a node, which has duties, and for an interactive command.
 const NODE_PACE: Option<NonZeroU32> = NonZeroU32::new(10);
@@ -326,6 +327,8 @@ pub async fn show(source: &str) -> anyhow::Result<Vec<Offer>> {
     let source: Source = source.parse().map_err(usage)?;
     source.offers().await.map_err(|why| match source {
         Source::File(_) => usage(format!("{source}: {why}")),
-        Source::Node(_) | Source::Download(_) => anyhow::anyhow!("{source}: {why}"),
+        Source::Node(_) | Source::Download(_) => {
+            coded(ErrorCode::CheckpointUnavailable, format!("{source}: {why}")).into()
+        }
     })
 }

@@ -5,11 +5,12 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
+use api_client::ErrorCode;
 use serde::de::DeserializeOwned;
 
 use super::{Answer, Request, with_socket_path};
-use crate::errors::{NEXT_PROBLEM, decide, problems};
+use crate::errors::{NEXT_PROBLEM, coded, decide_as, problems};
 
 /// The watermarks of several hundred thousand shares fit.
 const MAX_RESPONSE_BYTES: u64 = 256 * 1024 * 1024;
@@ -38,7 +39,7 @@ impl Control {
     /// As [`Self::find`], for commands that need a running node.
     pub fn connect(dir: &Path) -> anyhow::Result<Self> {
         Self::find(dir)?.with_context(|| {
-            format!("cannot reach a node in {}: the node is stopped, uses a different data directory, or is too old for this command", dir.display())
+            coded(ErrorCode::NodeUnreachable, format!("cannot reach a node in {}: the node is stopped, uses a different data directory, or is too old for this command", dir.display()))
         })
     }
 
@@ -51,20 +52,33 @@ impl Control {
         BufReader::new(&self.0)
             .take(MAX_RESPONSE_BYTES)
             .read_line(&mut line)
-            .context("the node is not responding: see its log")?;
-        ensure!(!line.is_empty(), "the node stopped before it answered: see its log");
-        match serde_json::from_str(&line).context("cannot parse the node's response: version mismatch")? {
+            .context(coded(ErrorCode::NodeUnreachable, "the node is not responding: see its log"))?;
+        ensure!(
+            !line.is_empty(),
+            coded(ErrorCode::NodeUnreachable, "the node stopped before it answered: see its log")
+        );
+        let unreadable =
+            coded(ErrorCode::UnexpectedAnswer, "cannot parse the node's response: version mismatch");
+        // During an upgrade the node is older than this command.
+        let named = |code: Option<String>| code.as_deref().and_then(ErrorCode::named);
+        match serde_json::from_str(&line).context(unreadable)? {
             Answer::Done(value) => Ok(value),
-            Answer::Refused { message, exit_code: 2 } => {
+            Answer::Refused { message, exit_code: 2, .. } => {
                 Err(problems(message.split(NEXT_PROBLEM).map(str::to_owned)))
             }
-            Answer::Refused { message, exit_code: 3 } => Err(decide(message)),
-            Answer::Refused { message, .. } => Err(anyhow!(message)),
+            Answer::Refused { message, exit_code: 3, code } => {
+                Err(decide_as(named(code).unwrap_or(ErrorCode::NeedsDecision), message))
+            }
+            Answer::Refused { message, code, .. } => {
+                Err(coded(named(code).unwrap_or(ErrorCode::Failed), message).into())
+            }
         }
     }
 
     /// Waits until a drained node's process has ended.
     pub fn until_closed(mut self) -> anyhow::Result<()> {
-        io::copy(&mut self.0, &mut io::sink()).map(drop).context("the node has not stopped yet: see its log")
+        io::copy(&mut self.0, &mut io::sink())
+            .map(drop)
+            .context(coded(ErrorCode::NodeStopping, "the node has not stopped yet: see its log"))
     }
 }

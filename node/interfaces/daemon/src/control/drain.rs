@@ -2,11 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use api_client::ErrorCode;
 use journal::{DutyRole, Outcome};
 use types::Slot;
 use types::rules::Timetable;
 
 use super::Drained;
+use crate::errors::coded;
 use crate::node::RunningNode;
 
 /// Slots without a ready beacon node after which unknown proposers are no longer waited for.
@@ -61,10 +63,13 @@ pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> a
         let proposes = |slot| overview.has_own_proposal(slot).or_else(|| is_cut_off.then_some(false));
         match find_obstacle(times, now, passed, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),
-            Some(why) if began.elapsed() >= timeout => anyhow::bail!(
-                "the node keeps running: no safe time to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
-                timeout.as_secs()
-            ),
+            Some(why) if began.elapsed() >= timeout => anyhow::bail!(coded(
+                ErrorCode::NoTimeToStop,
+                format!(
+                    "the node keeps running: no safe time to stop within {} s ({why}). Try fewer --slots or a longer --timeout",
+                    timeout.as_secs()
+                )
+            )),
             Some(_) => tokio::time::sleep(times.stop_poll()).await,
         }
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::Context;
+use api_client::ErrorCode;
 use serde_json::{Value, to_value};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -28,8 +29,8 @@ const MAX_REQUEST: u64 = 1024;
 /// Timeout for reading a request or writing a response.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Maps a failed request's error to the command's exit code.
-pub type ExitCodeOf = fn(&anyhow::Error) -> u8;
+/// Maps a failed request's error to the command's exit code, and to its code for programs.
+pub type ExitCodeOf = fn(&anyhow::Error) -> (u8, ErrorCode);
 
 /// Command server state.
 pub(crate) struct ControlServer {
@@ -120,8 +121,10 @@ impl ControlServer {
             _ = stream.read_u8(), if is_drain => return Ok(()),
         };
         let stops = is_drain && outcome.is_ok();
-        let refused =
-            |error| Answer::Refused { exit_code: (self.exit_code)(&error), message: format!("{error:#}") };
+        let refused = |error| {
+            let (exit_code, code) = (self.exit_code)(&error);
+            Answer::Refused { exit_code, code: Some(code.name().to_owned()), message: format!("{error:#}") }
+        };
         let answer = serde_json::to_string(&outcome.map_or_else(refused, Answer::Done))? + "\n";
         timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await??;
         if stops {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use api_client::ErrorCode;
 use arc_swap::ArcSwapOption;
 use beacon::BeaconNodes;
 use journal::DutyLog;
@@ -21,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use types::{Address, ChainRules, OperatorId};
 use vault::Vault;
 
-use crate::errors::decide;
+use crate::errors::decide_as;
 use crate::tasks::takeover::Takeover;
 
 /// Inputs of the operator service (the conductor).
@@ -153,7 +154,7 @@ async fn follow_registry(
                 if let Some(takeover) = takeover.clone() {
                     takeover.abandon().await;
                 }
-                return Err(decide(copy.to_string()));
+                return Err(decide_as(ErrorCode::DuplicateInstance, copy.to_string()));
             }
             task = conductor.wait_for_task_exit() => return task_exit_error(task),
             failed = &mut taking_over => return failed,
@@ -259,7 +260,9 @@ mod tests {
         assert_eq!(wait_for_duplicate(&mut copies).await, copy);
         // The task ends with it, the node stops, and the process has the code of a decision.
         let mut tasks = Tasks::new(CancellationToken::new());
-        tasks.open("conductor", Duration::from_secs(5), |_| async move { Err(decide(copy.to_string())) });
+        tasks.open("conductor", Duration::from_secs(5), |_| async move {
+            Err(decide_as(ErrorCode::DuplicateInstance, copy.to_string()))
+        });
         let error = tasks.run().await.unwrap_err();
         assert!(error.is::<crate::errors::Decision>());
         assert!(format!("{error:#}").contains("stop the other one"), "{error:#}");

@@ -3,13 +3,14 @@
 use std::time::Instant;
 
 use network::Transferred;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Linux reports CPU times in hundredths of a second.
 const TICK_MILLIS: u64 = 10;
 
 /// Averages while duties were judged; signing is excluded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Usage {
     /// Duration in seconds.
     pub seconds: u64,

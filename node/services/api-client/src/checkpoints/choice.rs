@@ -6,6 +6,7 @@ use checkpoint::Head;
 
 use super::Proofs;
 use super::source::{Source, Trust};
+use crate::ErrorCode;
 
 /// One source's checkpoints for our network: at least one, and at most one per block.
 pub(super) struct Listing {
@@ -60,6 +61,22 @@ pub enum FetchError {
     Download { said: String },
     #[error("cannot store the checkpoint: {0}. Check free disk space")]
     Store(std::io::Error),
+}
+
+impl FetchError {
+    /// The code for programs.
+    #[must_use]
+    pub const fn code(&self) -> ErrorCode {
+        match self {
+            Self::TooFew { .. } | Self::OwnNode { .. } | Self::Download { .. } => {
+                ErrorCode::CheckpointUnavailable
+            }
+            Self::OtherDigest { .. } | Self::TooOld { .. } | Self::Disagreement { .. } => {
+                ErrorCode::CheckpointUnusable
+            }
+            Self::Store(_) => ErrorCode::StorageFailed,
+        }
+    }
 }
 
 /// Picks the newest trusted checkpoint after `newer_than`.

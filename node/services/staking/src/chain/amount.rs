@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use alloy_primitives::U256;
 use alloy_primitives::utils::format_ether;
+use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use super::funds::Asset;
@@ -89,7 +90,11 @@ impl FromStr for Amount {
 }
 
 /// An amount in a result: exact, as `1.5 ETH` in text and as a decimal string of base units in JSON.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, JsonSchema)]
+#[schemars(
+    with = "api_client::schema::Decimal",
+    description = "An amount in wei, or in the smallest unit of SSV."
+)]
 pub struct Money {
     /// In base units.
     pub units: U256,

@@ -5,6 +5,7 @@ use std::fmt;
 
 use common::words::{by_count, listed, plural};
 use contracts_abi::ClusterRef;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -20,7 +21,7 @@ use crate::Error;
 const BASE_GAS: u64 = 1_000_000;
 
 /// Validators of one cluster that share a transaction.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Batch {
     /// The committee.
     pub operators: Vec<OperatorId>,
@@ -29,7 +30,7 @@ pub struct Batch {
 }
 
 /// One transaction, sent or to be sent.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct BatchOutcome {
     /// Its contents.
     #[serde(flatten)]
@@ -40,7 +41,7 @@ pub struct BatchOutcome {
 }
 
 /// The results of all batches.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Bulk {
     /// One per transaction, in order.
     pub transactions: Vec<BatchOutcome>,

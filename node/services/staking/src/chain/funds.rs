@@ -7,6 +7,7 @@ use alloy_primitives::{Address, U256};
 use contracts_abi::view::accounting::{self, Books};
 use contracts_abi::{ClusterRef, Generation, topics_with_cluster};
 use execution::{ContractLog, Query};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::error::ChainError;
@@ -17,7 +18,7 @@ use super::registry::Registry;
 const OWNERS_AT_ONCE: usize = 500;
 
 /// A fee currency. Both have 18 decimals.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Asset {
     /// Ether

@@ -436,7 +436,7 @@ impl Registry {
 
     async fn rules_on(&self, beacon: &Beacon) -> Result<Arc<NetworkRules>, BeaconFailure> {
         let chain = ChainRules::new(Arc::clone(&self.rules), beacon.known_spec().await?);
-        Ok(chain.map_err(|error| BeaconFailure(error.to_string()))?.network)
+        Ok(chain.map_err(|error| BeaconFailure::with_code(crate::ErrorCode::WrongNetwork, error))?.network)
     }
 }
 

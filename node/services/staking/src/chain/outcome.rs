@@ -5,15 +5,17 @@ use std::path::PathBuf;
 
 use alloy_primitives::{Address, B256, hex};
 use contracts_abi::Call;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// The result of a call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Outcome {
     /// It was mined.
     Sent {
         /// The transaction.
+        #[schemars(with = "api_client::schema::Hash")]
         transaction_hash: B256,
         /// Its block.
         block: u64,
@@ -40,11 +42,12 @@ impl fmt::Display for Outcome {
 }
 
 /// An unsent call, for a wallet or a multisig to sign.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ShownCall {
     /// The chain.
     pub chain_id: u64,
     /// The contract.
+    #[schemars(with = "api_client::schema::Address")]
     pub to: Address,
     /// What to pay, in wei, as decimal text.
     pub value: String,

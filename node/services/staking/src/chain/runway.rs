@@ -5,6 +5,7 @@ use std::fmt;
 use alloy_primitives::U256;
 use api_client::{MAX_ETHER, MIN_ETHER};
 use common::words::{listed, plural};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::OperatorId;
 
@@ -69,7 +70,7 @@ impl Outlook {
 }
 
 /// The time until anyone may liquidate a cluster, once a call is executed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Runway {
     /// The cluster's operators.

@@ -89,7 +89,9 @@ impl Wallet {
 /// Rewords a connection error to name the signer, not an execution client.
 #[expect(clippy::wildcard_enum_match_arm, reason = "a connection raises only these")]
 fn to_signer_error(error: ChainError) -> ChainError {
-    ChainError::Signer(match error {
+    let variant =
+        if error.code().is_retryable() { ChainError::SignerUnavailable } else { ChainError::Signer };
+    variant(match error {
         ChainError::Url { .. } => {
             "--signer-url must start with http://, https://, ws:// or wss://".to_owned()
         }

@@ -6,6 +6,7 @@ use std::fmt;
 use alloy_primitives::Address;
 use common::table::{WIDTH, wrap};
 use common::words::by_count;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::text::printable;
 use types::{OperatorId, PublicKeyBytes};
@@ -21,7 +22,7 @@ const MAX_REASON: usize = 400;
 pub type Verdict = (Answer, String);
 
 /// The outcome of one check.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Finding {
     /// Whether it passed.
@@ -50,11 +51,12 @@ impl Finding {
 }
 
 /// A validator under examination.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct Candidate {
     /// Its key.
     pub public_key: PublicKeyBytes,
     /// None if only the deposit data name it.
+    #[schemars(with = "Option<api_client::schema::Address>")]
     pub owner: Option<Address>,
     /// Its operators, if registered.
     pub operators: Vec<OperatorId>,
@@ -102,7 +104,7 @@ impl Candidate {
 }
 
 /// A finding, and how many validators share it.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Shared {
     #[serde(flatten)]
     finding: Finding,
@@ -112,7 +114,7 @@ struct Shared {
 }
 
 /// The check's result.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct Report {
     /// The worst answer of all validators.
     pub ready: Answer,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use alloy_primitives::U256;
 use beacon::Balance;
 use common::words::plural;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{Epoch, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
 
@@ -28,7 +29,7 @@ const PROPOSER_WEIGHT: u128 = 8;
 
 /// An estimate of what a move costs if the validators go off duty now. An amount is `None` where it is not
 /// known.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct MoveCost {
     /// Estimate's slot.
@@ -53,7 +54,7 @@ pub struct MoveCost {
 }
 
 /// A block proposal, lost if its validator is offline.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Proposal {
     /// The validator.
@@ -67,7 +68,7 @@ pub struct Proposal {
 }
 
 /// A validator in one sync committee.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct SyncMember {
     /// The validator.

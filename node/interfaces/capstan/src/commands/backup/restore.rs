@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 use anyhow::{Context, Result};
+use api_client::ErrorCode;
 use clap::Args;
 use common::files;
 use common::text;
@@ -14,6 +15,7 @@ use daemon::config::Loaded;
 use daemon::databases;
 use daemon::keys::operator_key;
 use rewards::DAYS_FOLDER;
+use schemars::JsonSchema;
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
 use vault::HistoryBackup;
@@ -25,7 +27,7 @@ use super::{
     create_work_dir, exists, saved_files, unsaved_files,
 };
 use crate::commands::node_args::NodeArgs;
-use crate::exit::{decide, usage};
+use crate::exit::{decide, decide_as, usage};
 use crate::output::Output;
 
 /// Name prefix of temporary directories. A restore deletes all that have it, so nothing else may use it.
@@ -57,8 +59,8 @@ pub struct RestoreArgs {
     pub node: NodeArgs,
 }
 
-#[derive(Default, Serialize)]
-struct Restored {
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct Restored {
     shares: usize,
     written: Vec<PathBuf>,
     /// Files that existed.
@@ -204,7 +206,10 @@ impl Restored {
         let journal = match JournalDb::open_existing(dir) {
             Err(StoreError::Missing { .. }) => None,
             Err(StoreError::InUse { .. }) => {
-                return Err(decide(format!("a node is running on {shown}: stop it first")));
+                return Err(decide_as(
+                    ErrorCode::NodeRunning,
+                    format!("a node is running on {shown}: stop it first"),
+                ));
             }
             other => Some(other?),
         };

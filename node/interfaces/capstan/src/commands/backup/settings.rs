@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use common::{SafeUrl, redact, urls};
 use daemon::config::PUT_BACK;
+use schemars::JsonSchema;
 use serde::Serialize;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -22,7 +23,7 @@ const SECRET_KEYS: [&str; 3] = ["secret", "token", "password"];
 const USUAL_PATHS: [&str; 3] = ["", "/", "/ws"];
 
 /// A secret in a file of settings, by its place.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(super) struct Secret {
     file: PathBuf,
     line: usize,

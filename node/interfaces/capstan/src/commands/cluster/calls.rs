@@ -2,13 +2,15 @@
 
 use alloy_primitives::{Address, B256, U256};
 use anyhow::{bail, ensure};
+use api_client::ErrorCode;
 use clap::{ArgGroup, Args, Subcommand};
 use common::address;
 use common::words::{by_count, listed, plural};
 use contracts_abi::call::cluster;
 use contracts_abi::view::accounting::Books;
 use contracts_abi::{ClusterRef, Generation};
-use serde_json::json;
+use schemars::JsonSchema;
+use serde::Serialize;
 use staking::chain::history::History;
 use staking::chain::{
     Action, Added, Amount, Asset, Caller, ChainError, Funds, Money, NOT_MIGRATED, Outlook, Proof, Registry,
@@ -20,7 +22,7 @@ use types::OperatorId;
 use super::help;
 use crate::chain::args::{CallArgs, FundingArgs, RunwayArgs, call_and_print, committee, warn_if_unitless};
 use crate::chain::stake_args::StakeArgs;
-use crate::exit::{Exit, reported};
+use crate::exit::{Exit, coded, reported};
 use crate::output::Output;
 
 const IF_LIVE: &str = "stop every other validator client that has their keys, and try again in two epochs";
@@ -141,6 +143,22 @@ pub struct UpdateArgs {
     of: Target,
 }
 
+/// Nothing was sent, since the cluster is liquidated.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NotDeposited {
+    action: (),
+    is_liquidated: bool,
+    because: String,
+}
+
+/// Nothing was sent, since there is nothing to withdraw.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct NotWithdrawn {
+    action: (),
+    #[schemars(with = "api_client::schema::Address")]
+    from: Address,
+}
+
 pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
     let PayArgs { funding, stake, of } = &args.pay;
     let ids = committee(&of.operators)?;
@@ -157,7 +175,7 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
         Err(staking::Error::Chain(error @ ChainError::Liquidated)) => {
             let because = error.to_string();
             out.result(
-                &json!({ "action": null, "is_liquidated": true, "because": because }),
+                &NotDeposited { action: (), is_liquidated: true, because: because.clone() },
                 "nothing was sent",
             )?;
             Err(reported(Exit::Decide, because))
@@ -197,7 +215,10 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
     if registry.generation == Generation::V1
         && matches!(command, CallCommand::Migrate(_) | CallCommand::UpdateBalance(_))
     {
-        bail!("not supported by this network's registry contract (v1): the function requires v2");
+        bail!(coded(
+            ErrorCode::ContractRefuses,
+            "not supported by this network's registry contract (v1): the function requires v2"
+        ));
     }
     let caller = Caller::open(&registry, of.call.send.signing(&of.call.chain, out)?, of.owner).await?;
     if let CallCommand::Withdraw(WithdrawArgs { amount: Some(_), .. }) = command {
@@ -233,7 +254,7 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         CallCommand::Withdraw(args) => match subject.withdraw(args).await? {
             Some(checked) => checked,
             None => {
-                let nothing = json!({ "action": null, "from": caller.account });
+                let nothing = NotWithdrawn { action: (), from: caller.account };
                 return out.result(&nothing, "nothing to withdraw, so nothing was sent");
             }
         },
@@ -285,10 +306,18 @@ impl ClusterCall<'_> {
         }
         ensure!(
             !amount.units.is_zero(),
-            "nothing left to withdraw: the cluster holds {}",
-            asset.money(balance)
+            coded(
+                ErrorCode::NothingToWithdraw,
+                format!("nothing left to withdraw: the cluster holds {}", asset.money(balance))
+            )
         );
-        ensure!(amount.units <= balance, "insufficient balance: the cluster holds {}", asset.money(balance));
+        ensure!(
+            amount.units <= balance,
+            coded(
+                ErrorCode::InsufficientFunds,
+                format!("insufficient balance: the cluster holds {}", asset.money(balance))
+            )
+        );
         let action = Action::new(format!("withdraw {amount}"), cluster::withdraw(self.cluster, amount.units));
         if funds.is_liquidated {
             return Ok(Some((action, None)));
@@ -330,14 +359,17 @@ impl ClusterCall<'_> {
     }
 
     async fn reactivate(self, args: &OpenArgs) -> anyhow::Result<Checked> {
-        ensure!(!self.is_legacy(), NOT_MIGRATED);
+        ensure!(!self.is_legacy(), coded(ErrorCode::ContractRefuses, NOT_MIGRATED));
         let (amount, runway) = self.check_opening(args).await?;
         let call = cluster::reactivate(self.registry.generation, self.cluster, amount.units);
         Ok((Action::new(format!("reactivate with {amount}"), call).paying(amount.units), Some(runway)))
     }
 
     async fn migrate(self, args: &OpenArgs) -> anyhow::Result<Checked> {
-        ensure!(self.is_legacy(), "IncorrectClusterVersion: the cluster already pays in ETH");
+        ensure!(
+            self.is_legacy(),
+            coded(ErrorCode::ContractRefuses, "IncorrectClusterVersion: the cluster already pays in ETH")
+        );
         let (amount, runway) = self.check_opening(args).await?;
         let call = cluster::migrate(self.cluster, amount.units);
         Ok((Action::new(format!("migrate to ETH with {amount}"), call).paying(amount.units), Some(runway)))

@@ -8,6 +8,7 @@ use clap::Args;
 use common::address;
 use common::table::WIDTH;
 use common::words::{listed, plural};
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::{ClusterStatus, OwnerState, Staking};
 
@@ -30,8 +31,8 @@ pub struct ListArgs {
     stake: StakeArgs,
 }
 
-#[derive(Serialize)]
-struct Listing<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Listing<'a> {
     owners: &'a [OwnerState],
     clusters: Vec<&'a ClusterStatus>,
 }

@@ -1,8 +1,8 @@
 //! `capstan cluster`: an owner's validators with one set of operators, and the balance that pays them.
 
-mod calls;
-mod check;
-mod list;
+pub(crate) mod calls;
+pub(crate) mod check;
+pub(crate) mod list;
 
 use clap::Subcommand;
 

@@ -9,9 +9,11 @@ use ::dkg::proof::SignedProof;
 use ::dkg::terms::{Agreement, Terms};
 use alloy_primitives::{Address, Bytes};
 use anyhow::{Context, bail};
+use api_client::ErrorCode;
 use clap::Args;
 use common::{parse_errors, text};
 use keyshares::nonce;
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::chain::accounts::Accounts;
 use staking::chain::signer_key;
@@ -20,7 +22,7 @@ use types::{Encode, OperatorId};
 
 use super::args::{Prepared, ReachArgs, TermsArgs, TrustArgs, prepare};
 use crate::chain::args::committee;
-use crate::exit::usage;
+use crate::exit::{coded, usage};
 use crate::output::Output;
 
 /// Max bytes of a proofs file. A hundred validators with 13 operators take 2 MB.
@@ -85,8 +87,9 @@ pub struct ReshareArgs {
 }
 
 /// The text that the owner must sign first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct ToSign {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub(crate) struct ToSign {
+    #[schemars(with = "api_client::schema::Address")]
     owner: Address,
     text: String,
     first_nonce: u64,
@@ -159,9 +162,12 @@ async fn owner_signature<T: Encode>(
     if !execution_urls.is_empty() {
         let accounts = Accounts::new(execution_urls, None);
         if !accounts.signed(owner, owner_hash(messages), &signature).await? {
-            bail!(
-                "{owner} did not sign this request: run the command without --signature, and sign the text that it prints"
-            );
+            bail!(coded(
+                ErrorCode::WrongAccount,
+                format!(
+                    "{owner} did not sign this request: run the command without --signature, and sign the text that it prints"
+                )
+            ));
         }
     }
     Ok(Some(signature))

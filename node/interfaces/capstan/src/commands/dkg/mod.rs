@@ -16,6 +16,7 @@ use ceremony::files::{self, KEYSHARES, ValidatorFiles};
 use ceremony::initiator::{Initiator, Results};
 use clap::Subcommand;
 use common::words::{by_count, plural};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
@@ -60,13 +61,14 @@ pub async fn run(command: DkgCommand, out: Output) -> anyhow::Result<()> {
 }
 
 /// A ceremony's result.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Finished {
     /// The output directory.
     pub folder: PathBuf,
     /// The keyshares file for the registration of all validators.
     pub keyshares: PathBuf,
     /// The validators' owner.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// The share holders.
     pub operators: Vec<OperatorId>,
@@ -75,7 +77,7 @@ pub struct Finished {
 }
 
 /// New validator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct MadeValidator {
     /// Its key.
     pub public_key: PublicKeyBytes,

@@ -13,6 +13,7 @@ use clap::Args;
 use common::networks;
 use common::words::by_count;
 use futures::future::join_all;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::OperatorId;
 
@@ -46,14 +47,14 @@ pub struct PingArgs {
 }
 
 /// Ping results.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Pinged {
     /// Responses, sorted by operator id.
     pub operators: Vec<Pong>,
 }
 
 /// Ping result.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Pong {
     /// Its id.
     pub id: OperatorId,

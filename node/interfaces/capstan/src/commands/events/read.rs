@@ -148,13 +148,8 @@ async fn print_pages(
 
 /// Prints an event in one write, so that a kill leaves no partial line.
 fn print(event: &Event, out: Output) -> io::Result<()> {
-    let line = match out.is_json() {
-        true => serde_json::to_string(event)?,
-        false => {
-            format!("{}  {:>15}  {:<24}  {}", event.time, event.cursor.to_string(), event.kind, event.data)
-        }
-    };
-    out.stream_line(&line)
+    let cursor = event.cursor.to_string();
+    out.stream_line(event, format_args!("{}  {cursor:>15}  {:<24}  {}", event.time, event.kind, event.data))
 }
 
 fn load_cursor(file: &Path) -> anyhow::Result<Option<Start>> {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
+use api_client::ErrorCode;
 use beacon::{BeaconNodes, Expectations, Settings};
 use common::{SafeUrl, networks};
 use daemon::config::{Flag, Layers, NodeConfig, load_partial};
@@ -13,7 +14,7 @@ use types::NetworkRules;
 
 use super::InitArgs;
 use crate::commands::CLIENT_TIMEOUT;
-use crate::exit::usage;
+use crate::exit::{coded, usage};
 use crate::output::Output;
 
 /// Slot time for request timeouts until the network is known.
@@ -53,7 +54,7 @@ impl Clients {
         for url in &urls {
             let name = format!("execution client {}", SafeUrl::from(url.clone()));
             let id = Box::pin(Probe::chain_id(url, CLIENT_TIMEOUT)).await.map_err(|why| {
-                anyhow!("{name} does not answer ({why}): give its JSON-RPC port, usually 8545, and not that of the engine API")
+                anyhow!(coded(ErrorCode::ExecutionClientUnavailable, format!("{name} does not answer ({why}): give its JSON-RPC port, usually 8545, and not that of the engine API")))
             })?;
             chains.push((name, id));
         }
@@ -71,7 +72,12 @@ impl Clients {
         }
         for url in &config.execution.history_urls {
             let tested = Box::pin(Probe::history(&url.parse()?, &rules, CLIENT_TIMEOUT)).await;
-            tested.map_err(|error| anyhow!("history client {error}: give another --history-url"))?;
+            tested.map_err(|error| {
+                anyhow!(coded(
+                    ErrorCode::ExecutionClientUnavailable,
+                    format!("history client {error}: give another --history-url")
+                ))
+            })?;
         }
         Ok(Self { config, rules })
     }
@@ -85,9 +91,12 @@ async fn beacon_chain(url: &str) -> Result<Option<(String, u64)>> {
     let name = format!("beacon node {}", SafeUrl::from(url.parse::<url::Url>()?));
     let Ok(chain) = chain else {
         let why = nodes.status().nodes.pop().and_then(|node| node.not_ready_because).unwrap_or_default();
-        return Err(anyhow!(
-            "{name} does not answer ({why}): give the port of its REST API, usually 5052, or 3500 for Prysm"
-        ));
+        return Err(anyhow!(coded(
+            ErrorCode::BeaconNodeUnavailable,
+            format!(
+                "{name} does not answer ({why}): give the port of its REST API, usually 5052, or 3500 for Prysm"
+            )
+        )));
     };
     Ok(chain?.deposit_chain_id.map(|id| (name, id)))
 }

@@ -5,6 +5,7 @@ use std::{fmt, fs};
 
 use common::text;
 use daemon::config::go_node;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Where the Go node's manual, ssv-stack and eth-docker keep its settings.
@@ -12,7 +13,7 @@ const GO_FILES: [&str; 3] = ["config.yaml", "ssv.env", "ssv-config/config.yaml"]
 const MAX_FILE: u64 = 64 * 1024;
 
 /// Another SSV client.
-#[derive(Debug, PartialEq, Eq, Serialize)]
+#[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub(super) struct Neighbour {
     /// `ssv` or `anchor`.
     client: &'static str,

@@ -2,11 +2,14 @@
 
 use std::path::PathBuf;
 
+use api_client::ErrorCode;
 use clap::Args;
 use registry::Summary;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Place, Shown};
+use crate::exit::coded;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
@@ -44,8 +47,8 @@ pub struct DigestArgs {
 }
 
 /// The digest that a running node reports.
-#[derive(Debug, Serialize)]
-struct NodeDigest {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct NodeDigest {
     network: String,
     block: Option<u64>,
     digest: String,
@@ -64,7 +67,10 @@ pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&place, out).await?;
     let status = source.status().await?;
     let Some(digest) = status.registry.digest else {
-        anyhow::bail!("{} has not finished syncing the registry yet", source.name());
+        anyhow::bail!(coded(
+            ErrorCode::NotSynced,
+            format!("{} has not finished syncing the registry yet", source.name())
+        ));
     };
     let shown = NodeDigest { network: status.network, block: status.registry.block, digest };
     let text = format!(

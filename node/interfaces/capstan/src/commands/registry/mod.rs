@@ -1,15 +1,16 @@
 //! `capstan registry`: compares, exports and imports the node's copy of contract state.
 
-mod digest;
-mod restore;
-mod snapshot;
-mod verify;
+pub(crate) mod digest;
+pub(crate) mod restore;
+pub(crate) mod snapshot;
+pub(crate) mod verify;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use common::words::plural;
 use registry::{Snapshot, Summary};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::commands::node_args::{default_config, locate, none_with};
@@ -74,8 +75,8 @@ impl Place {
 }
 
 /// A registry's summary.
-#[derive(Debug, Serialize)]
-struct Shown {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Shown {
     network: String,
     chain_id: u64,
     contract: String,

@@ -6,6 +6,7 @@ use clap::Args;
 use common::files::create_folder;
 use daemon::setup::{key_text, operator_public_key, rules};
 use registry::SnapshotError;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::Shown;
@@ -44,8 +45,8 @@ pub struct RestoreArgs {
     pub digest: Option<types::Root>,
 }
 
-#[derive(Serialize)]
-struct Restored {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Restored {
     data_dir: PathBuf,
     #[serde(flatten)]
     state: Shown,

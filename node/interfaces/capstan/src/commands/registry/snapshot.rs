@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use common::files::write_new_secret;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Place, Shown};
@@ -30,8 +31,8 @@ pub struct SnapshotArgs {
     pub place: Place,
 }
 
-#[derive(Serialize)]
-struct Written<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Written<'a> {
     file: &'a PathBuf,
     #[serde(flatten)]
     state: Shown,

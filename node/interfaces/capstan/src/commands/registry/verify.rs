@@ -11,6 +11,7 @@ use common::words::{by_count, plural};
 use common::{networks, urls};
 use daemon::setup;
 use registry::{Difference, Differences, Snapshot};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::NetworkRules;
 use url::Url;
@@ -114,8 +115,8 @@ fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {
 }
 
 /// Verify result.
-#[derive(Debug, Serialize)]
-struct Verified {
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Verified {
     same: bool,
     block: u64,
     /// The client's block hash, if it differs.
@@ -129,13 +130,13 @@ struct Verified {
 }
 
 /// Entries of one kind that differ.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Listed {
     differ: usize,
     listed: Vec<Entry>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Entry {
     key: String,
     what: Vec<&'static str>,

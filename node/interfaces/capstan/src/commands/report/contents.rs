@@ -3,6 +3,7 @@
 use std::fmt;
 
 use common::time::{iso8601, unix_millis, unix_seconds};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::scrub::Scrubber;
@@ -67,7 +68,7 @@ pub(super) fn json_lines(values: &[impl Serialize]) -> serde_json::Result<String
 }
 
 /// What a report holds and lacks.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(super) struct Summary {
     pub created: String,
     parts: Vec<IncludedPart>,
@@ -76,14 +77,14 @@ pub(super) struct Summary {
     identifying: &'static str,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct IncludedPart {
     name: &'static str,
     holds: String,
     notes: Vec<String>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Missing {
     name: &'static str,
     because: String,

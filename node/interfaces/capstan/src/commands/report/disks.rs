@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use common::files;
+use schemars::JsonSchema;
 use serde::Serialize;
 use store::JournalDb;
 use tempfile::TempDir;
@@ -31,8 +32,8 @@ pub(super) enum Destination {
     Anywhere,
 }
 
-#[derive(Serialize)]
-struct Written<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Written<'a> {
     file: &'a Path,
     bytes: usize,
     #[serde(flatten)]

@@ -2,7 +2,7 @@
 
 mod clients;
 mod findings;
-mod report;
+pub(crate) mod report;
 mod secrets;
 
 use std::path::PathBuf;
