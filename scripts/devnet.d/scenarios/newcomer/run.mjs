@@ -60,7 +60,7 @@ async function render(net, folder) {
   cpSync(path.join(layout.operatorDir(MOVER), "operator.pass"), at("ssv-config/password.pass"));
   cpSync(layout.networkFile, at("ssv-config/network.toml"));
   await run("chown", "12000:12000", at("ssv-config/encrypted_private_key.json"), at("ssv-config/password.pass"));
-  const variables = { COMPOSE_FILE: "ssv.yml:capstan.yml:custom.yml", NETWORK: "", CL_NODE: layout.beaconUrl, EL_RPC_NODE: layout.executionUrl, SSV_P2P_PORT: tcp, SSV_P2P_PORT_UDP: udp, MEV_BUILD_FACTOR: 100 };
+  const variables = { COMPOSE_FILE: "ssv.yml:capstan.yml:custom.yml", NETWORK: "", CL_NODE: layout.beaconUrl, EL_RPC_NODE: layout.executionUrl, SSV_P2P_PORT: tcp, SSV_P2P_PORT_UDP: udp, EPBS_BUILD_FACTOR: "always" };
   writeFileSync(at(".env"), Object.entries(variables).map(([name, value]) => `${name}=${value}\n`).join(""));
   // The old node's service, as far as Capstan must undo it.
   const old = { image: "old-node", entrypoint: ["/bin/sh", "-c"], command: ["exit 1"], environment: ["CONFIG_PATH=/config/config.yaml"], volumes: ["./old-data:/tmp"] };
