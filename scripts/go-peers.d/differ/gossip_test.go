@@ -21,7 +21,7 @@ import (
 // The topic and the peers of node/services/network/src/gossip/router/probe.rs, and ssv's limit.
 const (
 	topic       = "ssv.v2.0"
-	maxRPCBytes = 9_589_483
+	maxRPCBytes = 9_613_394
 	namelessID  = "invalid:peer_id_error"
 )
 

@@ -16,7 +16,7 @@ const (
 	epoch            = 384 * time.Second
 	seenFor          = 385 * time.Second
 	meshDegree       = 8
-	maxRPCSize       = 9_589_483
+	maxRPCSize       = 9_613_394
 	maxSubscriptions = ssv.Subnets + 1
 	// A second, on a topic of the main network.
 	expectedMessages = 14

@@ -71,7 +71,7 @@ macro_rules! refusals {
 
 refusals! {
     NoData, "pub-sub message has no data": 1 "the payload is empty";
-    DataTooBig, "pub-sub message data too big": 2 "the payload has more than 9,589,483 bytes";
+    DataTooBig, "pub-sub message data too big": 2 "the payload has more than 9,613,394 bytes";
     Malformed, "pub-sub message is malformed":
         3 "the payload is no SSZ of a SignedSSVMessage, or one of its lists is too long (data: 722,412 bytes)"
             boole "the same; data up to 726,932 bytes"

@@ -25,15 +25,16 @@ const CONSENSUS: usize =
     with_overhead((8 + 8 + 8 + MESSAGE_ID + 32 + 8_usize).saturating_add(JUSTIFICATIONS));
 const PARTIAL_SIGNATURES_ALAN: usize = with_overhead(8 + 8 + 1_000 * 144);
 const PARTIAL_SIGNATURES_GLOAS: usize = with_overhead(8 + 8 + 5_048 * 144);
+/// With the largest data of any fork, which is that of partial signatures.
 const SIGNED: usize = (SIGNERS * RSA_SIGNATURE + SIGNERS * 8 + 8 + MESSAGE_ID)
-    .saturating_add(CONSENSUS)
+    .saturating_add(PARTIAL_SIGNATURES_GLOAS)
     .saturating_add(crate::message::MAX_FULL_DATA_LEN);
 
 // The figures of ssv 2.5.
 const _: () = assert!(CONSENSUS == 740_506);
 const _: () = assert!(PARTIAL_SIGNATURES_ALAN == 151_220);
 const _: () = assert!(PARTIAL_SIGNATURES_GLOAS == 763_278);
-const _: () = assert!(GossipLimits::MAX_MESSAGE_LEN == 9_589_483);
+const _: () = assert!(GossipLimits::MAX_MESSAGE_LEN == 9_613_394);
 
 impl GossipLimits {
     /// Largest payload of a gossip message or an RPC; the same in every fork.

@@ -33,8 +33,8 @@ fn rule_1_no_data() {
 fn rule_2_data_too_big() {
     let world = World::new();
     let draft = world.prepare();
-    assert_eq!(world.judge_bytes(&vec![0; 9_589_484], &draft).unwrap_err(), Refusal::DataTooBig);
-    assert_eq!(world.judge_bytes(&vec![0; 9_589_483], &draft).unwrap_err(), Refusal::Malformed);
+    assert_eq!(world.judge_bytes(&vec![0; 9_613_395], &draft).unwrap_err(), Refusal::DataTooBig);
+    assert_eq!(world.judge_bytes(&vec![0; 9_613_394], &draft).unwrap_err(), Refusal::Malformed);
 }
 
 #[test]

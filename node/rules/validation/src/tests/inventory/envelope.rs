@@ -50,7 +50,7 @@ pub(super) const CASES: &[Case] = &[
             let proposal = w.consensus(RunnerRole::Proposer, s, Kind::Proposal).signed_by(&[2]);
             proposal.full_data(&vec![7; types::message::MAX_FULL_DATA_LEN])
         },
-        |w, s| prepare(w, s).with(|d| d.payload = Some(vec![0; 9_589_484])),
+        |w, s| prepare(w, s).with(|d| d.payload = Some(vec![0; 9_613_395])),
     ),
     rejected(3, Refusal::Malformed, BOTH, prepare, |w, s| {
         let mut bytes = prepare(w, s).message().as_ssz_bytes();
