@@ -19,6 +19,8 @@ services:
     # Restarted after every end, and after a reboot. After exit code 3 it waits, unhealthy, until a person removes config/halted.
     command: [run, --config, capstan.toml, --halt-file, /etc/capstan/halted, --wait-while-halted]
     stop_grace_period: 40s
+    # As a container's first process, a command such as `drain` would ignore Ctrl-C.
+    init: true
     read_only: true
     tmpfs: [/tmp]
     # A core dump would hold the operator key and the shares.

@@ -9,6 +9,8 @@ services:
     # After exit code 3 the container waits, unhealthy, until a person recreates it.
     command: [run, --halt-file, /tmp/halted, --wait-while-halted]
     stop_grace_period: 40s
+    # As a container's first process, a command such as `drain` would ignore Ctrl-C.
+    init: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     # A core dump would hold the operator key and the shares.
@@ -54,7 +56,7 @@ services:
       options:
         max-size: ${LOG_MAX_SIZE:-100m}
         max-file: ${LOG_MAX_FILE:-3}
-        tag: ${LOG_TAG:-capstan}
+        tag: ${LOG_TAG:-}
     labels:
       metrics.scrape: "true"
       metrics.path: /metrics

@@ -9,6 +9,8 @@ services:
     # After exit code 3 the container waits, unhealthy, until a person recreates it.
     command: [run, --halt-file, /tmp/halted, --wait-while-halted]
     stop_grace_period: 40s
+    # As a container's first process, a command such as `drain` would ignore Ctrl-C.
+    init: true
     security_opt: ["no-new-privileges:true"]
     # A core dump would hold the operator key and the shares.
     ulimits: { nofile: 65536, core: 0 }
