@@ -82,7 +82,7 @@ export class Layout {
    * @param {number} _operator
    */
   addresses(_operator) {
-    return { p2p: HOST, api: HOST };
+    return { p2p: this.plan.p2pAddress ?? HOST, api: HOST };
   }
 
   /**

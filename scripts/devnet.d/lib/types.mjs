@@ -50,6 +50,7 @@
  * @property {number[]} [doppelganger]
  * @property {{ quick: number, slow: number }} [timeouts] milliseconds
  * @property {{ ipColocation: number, inboundRate: number }} [limits]
+ * @property {string} [p2pAddress] where the operators listen to their peers, if not on 127.0.0.1
  * @property {string} [logLevel]
  * @property {boolean} [asksBuilder]
  * @property {Record<number, number>} [keyBits] of the operators whose RSA key is not made by `capstan`

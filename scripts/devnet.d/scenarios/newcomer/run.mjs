@@ -1,8 +1,8 @@
 // The scenario `newcomer`: the quick start in a fresh Debian until the new operator attests, and one operator in the image as eth-docker would run it.
-import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { MOVER, NEWCOMER, bootnode, claimAtWork, followQuickStart } from "../../judge/installed.mjs";
+import { composeCommand } from "../../lib/compose.mjs";
 import { range, repository } from "../../lib/layout.mjs";
 import { CLUSTER } from "../../lib/plans.mjs";
 import { waitFor } from "../../lib/wait.mjs";
@@ -21,16 +21,9 @@ const OWNER = 6;
 /** @satisfies {Plan} */
 export const NEWCOMER_PLAN = { ...CLUSTER, name: "newcomer", helper: { first: 40, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 15 }], forks: { fulu: 0 }, isTimed: false };
 
-/** The command of Compose 2, which needs no engine to render a file. */
-function compose() {
-  const found = [["docker", "compose"], ["docker-compose"]].find(([program, ...args]) => spawnSync(program, [...args, "config", "--help"], { encoding: "utf8" }).stdout?.includes("--format"));
-  if (!found) throw new Error("the scenario newcomer needs Docker Compose 2: apt-get install docker-compose on Debian 13, or conda-forge's docker-compose");
-  return found;
-}
-
 export function needsNewcomer() {
   needsContainers();
-  compose();
+  composeCommand();
 }
 
 /**
@@ -76,7 +69,7 @@ async function render(net, folder) {
     CAPSTAN__API__PORT: String(api),
   };
   writeFileSync(at("custom.yml"), JSON.stringify({ services: { "ssv-node": { environment } } }));
-  return JSON.parse(await run("env", "--chdir", folder, ...compose(), "config", "--format", "json")).services["ssv-node"];
+  return JSON.parse(await run("env", "--chdir", folder, ...composeCommand(), "config", "--format", "json")).services["ssv-node"];
 }
 
 /**
