@@ -23,7 +23,7 @@ export default [
     },
   },
   // the operator's page, and what is evaluated in it
-  { files: ["node/interfaces/api/page/*.mjs", "scripts/page.d/{browser,check,demands,changes,opening,picture,truthful}.mjs"], languageOptions: { globals: globals.browser } },
+  { files: ["node/interfaces/api/page/*.mjs", "scripts/page.d/{browser,check,demands,changes,moving,opening,picture,truthful}.mjs"], languageOptions: { globals: globals.browser } },
   {
     ignores: ["**/test/**"],
     languageOptions: { parser, parserOptions: { project: "tsconfig.json", tsconfigRootDir: import.meta.dirname } },

@@ -29,7 +29,7 @@ export const launch = () => chromium.launch({ executablePath: findChromium(), ch
 /** What keeps people from using it. @param {Page} page */
 export async function demandAccessible(page) {
   // evaluated by the debugger, since the page's own policy forbids foreign scripts
-  await page.evaluate(readFileSync(AXE, "utf8"));
+  if (await page.evaluate(() => !("axe" in globalThis))) await page.evaluate(readFileSync(AXE, "utf8"));
   const found = await page.evaluate(async () => {
     const { axe } = /** @type {{ axe: typeof import("axe-core") }} */ (/** @type {unknown} */ (globalThis));
     const { violations } = await axe.run();

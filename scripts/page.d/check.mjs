@@ -9,11 +9,14 @@ import { checkChanges } from "./changes.mjs";
 import { demandAnswers, demandCheap, demandNoGreen, demandTroubleFirst, greenOnes } from "./demands.mjs";
 import { ANSWERS, EXPECTED, TROUBLE } from "./expected.mjs";
 import { LOCKED } from "./locked.mjs";
+import { MOVING } from "./moving.mjs";
 import { OPENING } from "./opening.mjs";
+import { OUTAGES } from "./outages.mjs";
 import { NOW, SAMPLES } from "./samples.mjs";
 import { demandShape } from "./shape.mjs";
 import { answerFrom, pageFiles, readPageFile, serve } from "./server.mjs";
 import { TRUTHFUL } from "./truthful.mjs";
+import { UNANSWERED } from "./unanswered.mjs";
 import { walk } from "./walk.mjs";
 /** @import { Browser, Page } from "playwright-core" */
 /** @import { Sample } from "./samples.mjs" */
@@ -50,7 +53,7 @@ export async function check({ dir: folder = FOLDER, node, only = "" }) {
       console.log(`        ${bytes} bytes`);
     });
     /** @type {Record<string, Story>} */
-    const stories = node ? { [`from an owner to a duty at ${node}`]: ({ page, picture }) => walk(page, node, picture) } : { ...OPENING, ...TRUTHFUL, ...LOCKED };
+    const stories = node ? { [`from an owner to a duty at ${node}`]: ({ page, picture }) => walk(page, node, picture) } : { ...OPENING, ...MOVING, ...OUTAGES, ...TRUTHFUL, ...UNANSWERED, ...LOCKED };
     const isChosen = (/** @type {[string, unknown]} */ [name]) => new RegExp(only).test(name);
     for (const [name, story] of Object.entries(stories).filter(isChosen)) await attempt(name, () => play(browser, story, folder));
     for (const [name, make] of Object.entries(node ? {} : SAMPLES).filter(isChosen)) await checkSample(browser, { name, sample: make(), folder, attempt });

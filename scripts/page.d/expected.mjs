@@ -105,7 +105,7 @@ export const EXPECTED = {
   single: async (page) => {
     await demandText(page, "h1", /^Ready$/);
     await demandText(page, "#validators-summary", /1 ready/);
-    await demandText(page, "#upcoming", /No proposal for 5 min.*no seat/s);
+    await demandText(page, "#upcoming", /No proposal in the next 5 min.*no seat/s);
     await demandText(page, "#blocks-summary", /None on record/);
     await demandText(page, "#rewards", /Not known.*no account/s);
     assert.doesNotMatch(await page.locator("#rewards").innerText(), /ETH/);

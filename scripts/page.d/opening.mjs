@@ -120,13 +120,17 @@ async function lastNight({ page, open, picture }) {
   await follow(page, "#blocks-table", "missed: not decided");
   await demandText(page, "#subject-title", new RegExp(`^Slot ${slot}$`));
 
-  // a bar of a month is too long for its slots, and has bars of its own
+  // a bar of a month has over 200 epochs
   await open(sample, "?range=30d");
   await demandText(page, "#income-range", /^last 30 days$/);
   await page.locator("#rewards-chart a:has(rect.bad)").first().click();
+  await page.locator(`#view-slots [data-slot="${slot}"]`).waitFor();
+
+  // so many are too long for their slots, and have bars of their own
+  await open(sample, `?epochs=${NEWEST - 200}-${NEWEST - 20}`);
   await demandText(page, "#view-slots", /choose a bar/);
   await page.locator("#view-income a:has(rect.bad)").first().click();
-  await demandText(page, "#view-slots", /× not decided/);
+  await page.locator(`#view-slots [data-slot="${slot}"]`).waitFor();
 }
 
 /** @type {Story} */
@@ -189,11 +193,14 @@ async function backAndRange({ page, open }) {
   await page.goBack();
   await demandText(page, '#range [aria-pressed="true"]', /^3 h$/);
   await page.locator('[data-range="24h"]').click();
-  await page.locator(`#grid [data-slot="${FAILED}"]`).click();
+  await page.locator(`#grid [data-slot="${FAILED}"]`).scrollIntoViewIfNeeded();
+  const top = await page.evaluate(() => scrollY);
+  await page.locator(`#grid [data-slot="${FAILED}"]`).press("Enter");
   assert.ok(page.url().endsWith(`?slot=${FAILED}&range=24h`), page.url());
   await page.goBack();
   await filled(page);
   assert.equal(await page.locator(":focus").getAttribute("data-slot"), String(FAILED));
+  assert.equal(await page.evaluate(() => scrollY), top);
 }
 
 /** @type {Story} */
@@ -238,7 +245,7 @@ export const OPENING = {
   "an open slot follows its duties to their end": followedSlot,
   "duties that reached no block are red, and lead to their validator": noBlock,
   "an address that names nothing says so": nothingThere,
-  "Back restores the range and the focus": backAndRange,
+  "Back restores the range, the focus and the place": backAndRange,
   "a link does not change under the reader's hand": steadyHand,
   "a phone has the same figures, and cells that a finger hits": onAPhone,
 };

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 /** `epoch` takes how many epochs one lies before the newest; an answer has `atOnce` of them at most. @typedef {{ epoch: (age: number) => Omit<Epoch, "epoch">, blocks: RewardedBlock[], atOnce?: number }} Accounts */
 
 export const SLOT = 9_123_463;
-const EPOCH = 32;
+export const EPOCH = 32;
 /** Slots with a record. */
 const RECORDED = 7_300;
 const GENESIS = 1_606_824_023;
@@ -147,6 +147,7 @@ const status = (validators, changes = {}) => ({
   dropped: {},
   safety: { clock: { ahead_millis: 4, error_millis: 12, is_off: false }, registry: { seconds: 96, limit_seconds: 384, is_too_old: false }, doppelganger: null, registrations_differ: [], blocks_with_other_fee_recipient: 0 },
   forks: [],
+  next_forks: { ethereum: null, ssv: null },
   slot: SLOT,
   slots_per_epoch: EPOCH,
   slot_millis: 12_000,
@@ -155,7 +156,7 @@ const status = (validators, changes = {}) => ({
 });
 
 /** A failed attestation: two of four were silent, and a third was late. @param {number} slot @param {number} index @param {Partial<Duty>} [changes] @returns {Duty} */
-const failedDuty = (slot, index, changes = {}) => ({
+export const failedDuty = (slot, index, changes = {}) => ({
   slot,
   role: "attester",
   validator_index: 1_200_000 + index,
@@ -370,6 +371,7 @@ function started() {
     slot_millis: 0,
     slots_per_epoch: 0,
     genesis_time: 0,
+    next_forks: null,
     operator: { id: null },
     registry: { block: null, head_block: null, digest: null, completeness: { is_proven: false, proven_block: null, holes: 0, repaired: 0, snapshot: null } },
     beacon: { nodes: [{ name: "http://127.0.0.1:5052", not_ready_because: "not asked yet", relay: "unknown" }] },

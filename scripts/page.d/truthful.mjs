@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { demandText } from "./browser.mjs";
 import { demandNoGreen, lookAgain, lookUntil } from "./demands.mjs";
-import { NOW, SAMPLES, SLOT } from "./samples.mjs";
+import { EPOCH, NEWEST, NOW, SAMPLES, SLOT } from "./samples.mjs";
+/** @import { Page } from "playwright-core" */
 /** @import { Cause } from "../../node/interfaces/api/page/types.d.ts" */
 /** @import { Story } from "./check.mjs" */
 
@@ -50,7 +51,7 @@ async function frozen({ page, open, picture }) {
   assert.match(await page.title(), /^Ready/);
   await page.clock.setFixedTime(NOW + 24_000);
   await page.locator("body.old").waitFor();
-  assert.match(await page.title(), /^(Out of date|The node does not answer)/);
+  assert.match(await page.title(), /^(No recent answer|The node does not answer)/);
   await demandNoGreen(page);
   await picture("old");
 }
@@ -69,7 +70,7 @@ async function hiddenTab({ page, open }) {
     document.dispatchEvent(new Event("visibilitychange"));
     return { title: document.title, isGrey: document.querySelector("#working.stale") !== null };
   });
-  assert.deepEqual(onReturn, { title: "Out of date – operator 42 – Capstan", isGrey: true });
+  assert.deepEqual(onReturn, { title: "No recent answer – operator 42 – Capstan", isGrey: true });
 }
 
 /** @type {Story} */
@@ -108,6 +109,125 @@ async function comingUp({ page, open }) {
   await lookUntil(page, "#earnings", /not known yet$/);
 }
 
+/** @type {Story} */
+async function doubts({ page, open }) {
+  const sample = SAMPLES.good();
+  const seat = { role: "sync_committee", included: 0, missed: 0, unconfirmed: true, validators: [] };
+  Object.assign(sample.status, { condition: "not_known", committees: { working: 4 }, inclusion: [seat] });
+  await open(sample);
+  await demandText(page, "#verdict", /^The node is ready, but some of its sync committee messages have not been seen in a block yet\.$/);
+  Object.assign(sample.status, { committees: {}, inclusion: [] });
+  await lookUntil(page, "#verdict", /^The node is ready, but it has not judged its committees yet\.$/);
+}
+
+/** @type {Story} */
+async function partlyKnown({ page, open }) {
+  const sample = SAMPLES.good();
+  assert.ok(sample.rewards);
+  const { epoch } = sample.rewards;
+  const gwei = { earned: 770_000, ideal: 1_000_000, lost_by_cause: { wrong_target: 230_000 }, lost_by_operator: {}, missed_payloads_by_cause: {} };
+  sample.rewards.epoch = (age) => (age === 4 ? { sums: { checked: 95, unknown: 1, gwei }, unknown_because: null } : epoch(age));
+  await open(sample);
+  const bar = page.locator("#rewards-chart a:has(rect.bad)");
+  assert.deepEqual(await bar.locator("text:is(.bad, .over)").allTextContents(), ["×", "?"]);
+  assert.match((await bar.locator("title").textContent()) ?? "", /0\.000230 ETH lost; 1 not fully known$/);
+  await demandBarsAddUp(page);
+}
+
+/** Each amount is rounded to a millionth, or to four decimals from 0.1 ETH on. @param {Page} page */
+async function demandBarsAddUp(page) {
+  const bars = await page.locator("#rewards-chart li").allTextContents();
+  const card = (await page.locator("#rewards").textContent()) ?? "";
+  for (const [inBar, inCard] of [[/([\d.]+) ETH earned/, /([\d.]+) ETH earned/], [/([\d.]+) ETH lost/, /Lost([\d.]+) ETH/]]) {
+    const total = Number(inCard.exec(card)?.[1]);
+    const sum = bars.reduce((all, text) => all + Number(inBar.exec(text)?.[1] ?? 0), 0);
+    assert.ok(Math.abs(sum - total) <= bars.length * (total < 0.1 ? 1e-6 : 1e-4), `the bars have ${sum}, and the card ${total}`);
+  }
+}
+
+/** @type {Story} */
+async function severalDays({ page, open }) {
+  const sample = SAMPLES.good();
+  const off = NEWEST - 100;
+  for (const one of sample.slots) if (one.epoch === off) Object.assign(one, { epoch: null, submitted: 0 });
+  await open(sample, "?range=7d");
+  await demandText(page, "#rewards-summary", /in 1,574 epochs$/);
+  await demandText(page, "#income-range", /^last 7 days$/);
+  await demandBarsAddUp(page);
+  await demandText(page, "#rewards-chart text", /^\d+ May$/);
+  await demandText(page, "#blocks-table tr:last-child", /^\d+ May \d\d:\d\d/);
+  await page.locator('[data-range="24h"]').click();
+  await demandText(page, "#history-range", /^last 24 hours$/);
+  assert.deepEqual(await page.locator("#duties-chart a:has(text.over) title").evaluateAll((all) => all.map((one) => one.textContent.split("; ")[1])), ["1 epoch without records"]);
+
+  // of three days, neither a time nor a day alone tells the bars apart
+  assert.ok(sample.rewards);
+  const { epoch } = sample.rewards;
+  sample.rewards.epoch = (age) => epoch(age < 675 ? age : Infinity);
+  await open(sample, "?range=7d");
+  await demandText(page, "#rewards-summary", /in 674 epochs, all that are on record$/);
+  await demandText(page, "#rewards-chart text", /^\d+ May \d\d:\d\d$/);
+}
+
+/** @type {Story} */
+async function money({ page, open }) {
+  const sample = SAMPLES.good();
+  assert.ok(sample.rewards && sample.clusters);
+  sample.status.operator.earnings = { block: 1, amounts: [{ asset: "ETH", amount: "1999999999999999999" }, { asset: "SSV", amount: "98765430000000000000000" }] };
+  Object.assign(sample.clusters[0], { asset: "SSV", balance: "12345600000000000000000" });
+  const paid = { validator_index: 1_200_001, missed_because: null, reward_gwei: 46_000_000, value_wei: "900000000000000000", origin: "builder" };
+  sample.rewards.blocks = [
+    { ...paid, slot: (NEWEST - 5) * EPOCH, received_wei: "12345600000000000000", received_state: "known" },
+    { ...paid, slot: (NEWEST - 4) * EPOCH, received_wei: "50000000000000000", received_state: "unchecked" },
+    { ...paid, slot: (NEWEST - 3) * EPOCH, received_wei: null, received_state: "unknown" },
+  ];
+  await open(sample);
+  await demandText(page, "#earnings", /1\.999999… ETH and 98,765\.43 SSV$/);
+  await demandText(page, "#rewards-table", /MEV and fees, on top12\.3956 ETH \+ 1 not known, 1 unchecked/);
+  await demandText(page, "#blocks-table", /0\.9000 ETH offered.*0\.050000 ETH, unchecked.*12\.3456 ETH0\.046000/s);
+  await page.locator("#clusters-more summary").click();
+  await demandText(page, "#clusters-all", /12,345\.6 SSV/);
+}
+
+/** @type {Story} */
+async function operatorBack({ page, open, picture }) {
+  const sample = SAMPLES.good();
+  const problem = "operator 139 is back: it took part in 41 of 64 duties in the last 64 slots";
+  sample.clusters = sample.clusters?.map((one, at) => (at ? { ...one, condition: "needs_attention", runway_days: null, problems: [problem] } : one));
+  for (const { operators } of sample.committees.slice(1)) Object.assign(operators[1], { operator: 139, took_part: 41 });
+  await open(sample);
+  await demandText(page, "#findings", new RegExp(`^3 clusters need attention: ${problem}$`));
+  assert.deepEqual(await page.locator("#clusters-worst h3").allTextContents(), Array(3).fill(`O${problem.slice(1)}`));
+  await demandText(page, "#clusters-worst .aside", /pays no fees/);
+  // one row for an operator of several committees, and each committee says what its figures count
+  assert.deepEqual(await page.locator("#operators-table tr", { hasText: "139" }).locator("td").nth(1).allTextContents(), ["64 %"]);
+  await demandText(page, "#committees-worst", /last 64 slots.*Operator 139\D*64 %/s);
+  await picture("back");
+}
+
+/** @type {Story} */
+async function forks({ page, open, picture }) {
+  const sample = SAMPLES.good();
+  await open(sample);
+  await demandText(page, "#facts", /Next fork of Ethereumnone is scheduledNext fork of SSVnone is scheduled/);
+
+  const begins = Math.floor(NOW / 1000) + 17.75 * 86_400;
+  const fork = { name: "gloas", epoch: 289_102, begins_at: begins, date: new Date(begins * 1000).toISOString(), lacking: [] };
+  const lacking = [{ code: "builders", sentence: "proposals.builders is empty: list your relays" }];
+  sample.status.next_forks = { ethereum: { ...fork, lacking }, ssv: { ...fork, name: "glamsterdam" } };
+  await lookUntil(page, "#facts", /Gloas in 17 days, on \d Jun 2024 at \d\d:\d\d \(epoch 289102\)Lacking: proposals\.builders is empty.*SSVGlamsterdam in 17 days/s);
+  await demandText(page, "#findings", /^Next fork of Ethereum: Gloas in 17 days.*1 thing is lacking$/);
+  assert.equal(await page.locator("#verdict").textContent(), "");
+
+  const sentence = "Capstan is out of date: since block 24109310, 3 owners with stake have made 9 registrations of a kind that it cannot read";
+  Object.assign(sample.status, { condition: "needs_attention", causes: [cause({ code: "out_of_date", sentence, remedy: "Upgrade Capstan.", fault: "this_machine", urgency: "ticket" })] });
+  await lookUntil(page, "#causes", new RegExp(`^${sentence}Upgrade Capstan.*out_of_date$`));
+  await picture("forks");
+
+  sample.status.next_forks = null;
+  await lookUntil(page, "#facts", /Next forksnot known yet/);
+}
+
 /** @type {Record<string, Story>} */
 export const TRUTHFUL = {
   "a committee that is not known yet is not green": notKnown,
@@ -116,4 +236,10 @@ export const TRUTHFUL = {
   "a hidden tab says when it last knew, and is old on return": hiddenTab,
   "parts add up to their sum": addingUp,
   "every coming proposal and seat is listed, and the operator's fees": comingUp,
+  "a node that is not known to be well says what is not known": doubts,
+  "an epoch that is known in part has its bar, and the bars add up to the card": partlyKnown,
+  "a history of several days adds up, has dates, and marks its gaps": severalDays,
+  "fees, balances and received MEV are exact, or say that they are not": money,
+  "clusters of several committees are headed by their problem, such as an operator that is back": operatorBack,
+  "the next forks are counted down with what they lack, and being out of date has its evidence": forks,
 };

@@ -8,7 +8,7 @@ const DELAY = 2;
 /** The newest epochs, which the node may still fetch, or fetch again after a reorg. */
 export const UNSETTLED = 10;
 /** Epochs of one answer at most. */
-export const PART = 256;
+const PART = 256;
 /** Epochs that are held at most: over 30 days of the public networks. */
 const MOST = 8192;
 
@@ -30,6 +30,11 @@ export class Accounts {
   /** The first of the epochs that cover so many seconds. @param {number} seconds */
   firstEpochOf(seconds) {
     return Math.max(0, this.last - Math.min(MOST, epochsIn(seconds)) + 1);
+  }
+
+  /** @param {number} epoch */
+  at(epoch) {
+    return this.#held.get(epoch);
   }
 
   /** What is held from an epoch on, oldest first. @param {number} from */
@@ -74,3 +79,6 @@ export class Accounts {
     for (; this.first <= this.last - MOST; this.first += 1) this.#held.delete(this.first);
   }
 }
+
+/** Those of all validators, for the overview. */
+export const accounts = new Accounts({});

@@ -12,10 +12,10 @@ export function addressOf(place, section) {
   return `./${query && `?${query}`}${section ? `#${section}` : ""}`;
 }
 
-/** @param {Place} place @param {string} text */
-export const link = (place, text) => make("a", { href: addressOf(place) }, text);
+/** @param {Place} place @param {string} text @param {string} [section] */
+export const link = (place, text, section) => make("a", { href: addressOf(place, section) }, text);
 /** @param {string} section of the overview @param {string} text */
-export const sectionLink = (section, text) => make("a", { href: addressOf({}, section) }, text);
+export const sectionLink = (section, text) => link({}, text, section);
 /** @param {number} slot */
 export const slotLink = (slot) => link({ slot }, String(slot));
 /** @param {number} validator */
@@ -35,18 +35,47 @@ export const onMove = (moved) => listeners.push(moved);
 /** @param {boolean} isBack */
 const tell = (isBack) => listeners.forEach((moved) => moved(isBack));
 
+/** Takes the window and the keyboard to the section that the address names. @returns whether there is one */
+export function toSection() {
+  const section = document.getElementById(location.hash.slice(1));
+  section?.scrollIntoView();
+  const title = section?.querySelector("h1, h2");
+  if (title instanceof HTMLElement) title.focus({ preventScroll: true });
+  return section !== null;
+}
+
+/** Entries of the history whose place is remembered: a browser keeps no more. */
+const ENTRIES = 50;
+/** How far each entry was scrolled when it was left, by the number in its state. @type {Map<number | null, number>} */
+const places = new Map();
+/** @type {number | null} */
+let entry = history.state;
+
+/** @param {number | null} next */
+function leaveFor(next) {
+  places.delete(entry);
+  places.set(entry, scrollY);
+  for (const old of [...places.keys()].slice(0, -ENTRIES)) places.delete(old);
+  entry = next;
+}
+
+function comeBack() {
+  leaveFor(history.state);
+  tell(true);
+  scrollTo(0, places.get(entry) ?? 0);
+}
+
 /** @param {string} address */
 export function go(address) {
-  history.pushState(null, "", address);
+  leaveFor(Math.random());
+  history.pushState(entry, "", address);
   tell(false);
-  const section = document.getElementById(location.hash.slice(1));
-  if (section) section.scrollIntoView();
-  else scrollTo(0, 0);
+  if (!toSection()) scrollTo(0, 0);
 }
 
 /** Changes one field without a new entry in the history. @param {Place} change */
 export function amend(change) {
-  history.replaceState(null, "", addressOf({ ...Object.fromEntries(here()), ...change }, location.hash.slice(1)));
+  history.replaceState(entry, "", addressOf({ ...Object.fromEntries(here()), ...change }, location.hash.slice(1)));
   tell(false);
 }
 
@@ -59,4 +88,6 @@ function followLink(event) {
 }
 
 document.addEventListener("click", followLink);
-addEventListener("popstate", () => tell(true));
+// the browser would scroll before the view is drawn again
+history.scrollRestoration = "manual";
+addEventListener("popstate", comeBack);

@@ -1,6 +1,6 @@
 // The top of the page: which node this is, whether it is ready, and its causes in the status's order.
 import { sectionLink, validatorLink } from "./address.mjs";
-import { faultWords, levelAmong, levelOf, placeOf, stopsWords, verdictOf } from "./causes.mjs";
+import { doubtWords, faultWords, levelAmong, levelOf, placeOf, stopsWords, verdictOf } from "./causes.mjs";
 import { clusterFindings } from "./clusters.mjs";
 import { committeeFindings } from "./committees.mjs";
 import { advice, byId, joined, make, para, prose, put, say } from "./elements.mjs";
@@ -84,12 +84,6 @@ function showWho({ version, network, is_observer, operator: { id }, slot }) {
   say("who", parts.map((one) => one.replaceAll(" ", "\u00a0")).join(" · "));
 }
 
-/** @param {Status} status */
-function doubtWords({ committees = {} }) {
-  const { unknown } = committees;
-  return unknown ? `The node is ready, but ${plural(unknown, "committee has", "committees have")} had too few duties to judge by.` : "The node is ready, but its duties have not begun.";
-}
-
 /** @param {boolean} isCalm whether no figure deserves a look @returns {{ level: string, headline: string, verdict: string }} */
 function bannerWords(isCalm) {
   const { status, silence, answeredAt, isLocked } = node;
@@ -97,7 +91,7 @@ function bannerWords(isCalm) {
   if (isLocked) return { level: "unknown", headline: "Token needed", verdict: old };
   if (silence !== null) return { level: "bad", headline: "The node does not answer", verdict: `${silence || HELP}${old}` };
   if (!status) return { level: "none", headline: "Asking the node", verdict: "" };
-  if (isOld(answeredAt)) return { level: "unknown", headline: "Out of date", verdict: `Asking the node.${old}` };
+  if (isOld(answeredAt)) return { level: "unknown", headline: "No recent answer", verdict: `Asking the node.${old}` };
   const { level, headline } = verdictOf(status);
   const verdict = level === "watch" ? "but something needs attention" : level === "unknown" ? doubtWords(status) : level === "good" && isCalm ? "Nothing to do." : "";
   return { level, headline, verdict };

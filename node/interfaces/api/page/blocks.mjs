@@ -1,11 +1,11 @@
 // The last blocks with their value: from the rewards, and from the duty records until these are read.
+import { accounts } from "./accounts.mjs";
 import { link, slotLink, validatorLink } from "./address.mjs";
 import { ask } from "./answers.mjs";
 import { SHOWN, aside, byId, card, isOpen, make, namedRows, on, put, say, table } from "./elements.mjs";
 import { epochLength, epochOf, secondsSince, timeOf } from "./node.mjs";
 import { recordedRow, rewardedRow } from "./proposals.mjs";
 import { range } from "./range.mjs";
-import { accounts } from "./rewards.mjs";
 import { recorded, slotsIn } from "./slots.mjs";
 import { count, moment, plural, span } from "./words.mjs";
 /** @import { BlockRow, Duty, RewardedBlock } from "./types.d.ts" */
@@ -19,11 +19,15 @@ const LOOK_BACK = 7 * 24 * 3600;
 let records = new Map();
 /** Whether looking back has reached the time before the node's records. */
 let isAtBeginning = false;
+/** Whether both the rewards and the records have been read: only then a list is all that there is. */
+let isRead = false;
 
 const epochs = () => accounts.epochsFrom(accounts.firstEpochOf(Math.max(LOOK_BACK, range().seconds)));
 
-async function loadRecords() {
-  const read = new Set(epochs().flatMap(({ epoch, sums }) => (sums ? [epoch] : [])));
+const rewardedEpochs = () => new Set(epochs().flatMap(({ epoch, sums }) => (sums ? [epoch] : [])));
+
+export async function lookAtProposals() {
+  const read = rewardedEpochs();
   const wanted = slotsIn(0, Infinity).filter(({ slot, proposals }) => proposals && !read.has(epochOf(slot)));
   /** @type {typeof records} */
   const fresh = new Map();
@@ -36,8 +40,11 @@ async function loadRecords() {
   records = fresh;
 }
 
-const rows = () =>
-  [...epochs().flatMap(({ blocks }) => blocks.map(rewardedRow)), ...[...records.values()].flatMap(({ duties }) => duties.map(recordedRow))].sort((a, b) => b.slot - a.slot);
+function rows() {
+  const read = rewardedEpochs();
+  const newer = [...records].flatMap(([slot, { duties }]) => (read.has(epochOf(slot)) ? [] : duties.map(recordedRow)));
+  return [...epochs().flatMap(({ blocks }) => blocks.map(rewardedRow)), ...newer].sort((a, b) => b.slot - a.slot);
+}
 
 const COLUMNS = ["When", "Slot", "Validator", "Outcome", "MEV and fees", "Reward"];
 
@@ -60,13 +67,20 @@ export function blocksCard(blocks) {
   return shown.length ? [card("view-blocks", "Blocks", { width: "whole" }, blockTable(shown), aside(restWords(blocks.length, SHOWN)))] : [];
 }
 
-export function showBlocks() {
-  const all = rows();
+/** @param {BlockRow[]} all */
+function summary(all) {
   const known = epochs().find(({ sums }) => sums);
   const empty = all.filter(({ isWithoutPayload }) => isWithoutPayload).length;
   const missed = all.filter(({ level }) => level === "bad").length - empty;
+  const lost = `${missed ? `, ${count(missed)} missed` : ""}${empty ? `, ${count(empty)} without payload` : ""}`;
+  if (!isRead) return all.length ? `${plural(all.length, "proposal")}${lost}; there may be more.` : "Not known.";
   const since = known ? ` on record since ${moment(timeOf(known.epoch * epochLength()))}` : "";
-  say("blocks-summary", all.length ? `${plural(all.length, "proposal")}${since}${missed ? `, ${count(missed)} missed` : ""}${empty ? `, ${count(empty)} without payload` : ""}.` : known ? `No proposal${since}.` : "None on record.");
+  return all.length ? `${plural(all.length, "proposal")}${since}${lost}.` : known ? `No proposal${since}.` : "None on record.";
+}
+
+export function showBlocks() {
+  const all = rows();
+  say("blocks-summary", summary(all));
   put("blocks-table", all.length ? namedRows(COLUMNS, all.slice(0, LAST).map(blockRow)) : []);
   byId("blocks-more").hidden = all.length <= LAST;
   if (!isOpen("blocks")) return;
@@ -75,7 +89,7 @@ export function showBlocks() {
 }
 
 export async function lookAtBlocks() {
-  await loadRecords();
+  isRead = true;
   while (!isAtBeginning && rows().length < LAST) {
     showBlocks();
     const more = await accounts.loadEarlier(accounts.firstEpochOf(LOOK_BACK));

@@ -1,4 +1,6 @@
 // What follows for the page from the status's causes: by their fields, never by their sentences. Everything here is pure.
+import { roleWords } from "./results.mjs";
+import { list, plural } from "./words.mjs";
 /** @import { Cause, Level, Status } from "./types.d.ts" */
 
 /** @param {Cause} cause @returns {Level} */
@@ -20,6 +22,17 @@ const CONDITIONS = {
 
 /** @param {Status} status */
 export const verdictOf = ({ condition }) => CONDITIONS[condition] ?? CONDITIONS.not_known;
+
+/** Why the node's verdict is `not_known`. @param {Status} status */
+export function doubtWords({ committees = {}, inclusion = [], causes = [] }) {
+  const unseen = inclusion.filter((one) => one.unconfirmed).map(({ role }) => `${roleWords(role)}s`);
+  const doubts = [
+    causes.some(({ code }) => code === "duplicate_check") && "it still looks for a duplicate instance",
+    committees.unknown && `${plural(committees.unknown, "committee has", "committees have")} had too few duties to judge by`,
+    unseen.length && `some of its ${list(unseen)} have not been seen in a block yet`,
+  ].filter((one) => typeof one === "string");
+  return `The node is ready, but ${doubts.join(", and ") || "it has not judged its committees yet"}.`;
+}
 
 /** Where a fault lies, and the section that has more. @type {Record<string, [string, string?]>} */
 const FAULTS = {

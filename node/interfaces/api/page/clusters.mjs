@@ -13,6 +13,7 @@ const OWNERS = 5;
 
 /** The worst first. @type {Cluster[]} */
 let clusters = [];
+let isRead = false;
 
 /** @param {Cluster} one */
 const days = (one) => (one.liquidated ? -1 : (one.runway_days ?? 1e9));
@@ -29,14 +30,18 @@ const assumption = ({ effective_balance: charged, expected_effective_balance: ex
   charged !== null && expected !== null && expected > charged ? `Assumes ${expected} ETH effective balance; the contract charges for ${charged} until the oracles report.` : "";
 
 /** @param {Cluster} one */
+const fundsWords = ({ liquidated, runway_days: runway, balance }) => (liquidated ? "liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "pays no fees" : "balance not known");
+
+/** Headed by what is the matter, or else by its funds. @param {Cluster} one */
 export function clusterBlock(one) {
-  const { liquidated, runway_days: runway, balance, asset } = one;
-  const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Balance not known";
-  const funds = balance ? `, ${tokens(balance, asset ?? "")}` : "";
-  const remedy = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
-  const about = make("p", { class: "aside" }, ownerLink(one.owner), ` with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`);
-  const problems = one.problems.filter((problem) => problem !== title.toLowerCase());
-  return item(levelOf(one), heading(title), ...problems.map((problem) => para(sentence(problem))), advice(remedy), para(assumption(one)), about);
+  const { liquidated, balance, asset } = one;
+  const isShort = days(one) < LOW_DAYS;
+  const [title = fundsWords(one), ...problems] = one.problems;
+  // a short runway is among the problems
+  const funds = [balance && tokens(balance, asset ?? ""), one.problems.length > 0 && !isShort && fundsWords(one)].filter(Boolean);
+  const remedy = isShort ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
+  const about = make("p", { class: "aside" }, ownerLink(one.owner), ` with ${operators(one.operators)}: ${[plural(one.validators, "validator"), ...funds].join(", ")}`);
+  return item(levelOf(one), heading(sentence(title)), ...problems.map((problem) => para(sentence(problem))), advice(remedy), para(assumption(one)), about);
 }
 
 /** @param {Cluster[]} all */
@@ -70,6 +75,7 @@ function showOwners() {
 }
 
 function show() {
+  if (!isRead) return;
   say("clusters-summary", clusterSummary(clusters));
   put("clusters-worst", clusters.filter(needsAttention).slice(0, WORST).map(clusterBlock));
   showMore("clusters", clusters.length, () => clusters.map(clusterBlock));
@@ -78,12 +84,15 @@ function show() {
 
 export async function lookAtClusters() {
   clusters = worstClustersFirst((await ask("clusters")).clusters);
+  isRead = true;
   show();
 }
 
 export function clusterFindings() {
-  const weak = clusters.filter(needsAttention).length;
-  return weak ? [{ text: `${plural(weak, "cluster needs", "clusters need")} attention`, place: "clusters" }] : [];
+  const weak = clusters.filter(needsAttention);
+  const [shared, ...others] = new Set(weak.flatMap((one) => one.problems));
+  const why = shared && others.length === 0 ? `: ${shared}` : "";
+  return weak.length ? [{ text: `${plural(weak.length, "cluster needs", "clusters need")} attention${why}`, place: "clusters" }] : [];
 }
 
 for (const id of ["clusters-more", "owners-more"]) on(id, "toggle", show);

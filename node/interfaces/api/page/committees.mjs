@@ -15,6 +15,7 @@ const [ROWS, OWNERS] = [4, 2];
 
 /** The worst first. @type {Committee[]} */
 let all = [];
+let isRead = false;
 
 export const committeeIds = () => all.map((one) => one.committee_id);
 
@@ -38,7 +39,7 @@ export function committeeBlock(committee) {
     heading(`${committee.acknowledged ? "Acknowledged. " : ""}${named.length ? `Check ${operators(named)}` : sentence(committee.summary)}`),
     advice(others.length ? `Contact ${operators(others)}.` : ""),
     make("p", { class: "aside" }, plural(committee.registered_validators, "validator"), ...(owned.length ? [" of ", ...owned] : [])),
-    aside(`committee ${short(id)}`),
+    aside(`committee ${short(id)}; share of duties and delay in the last 64 slots`),
     make("ul", { class: "members" }, ...members),
   );
 }
@@ -51,6 +52,7 @@ function operatorRow(one, isLossKnown) {
 }
 
 export function showCommittees() {
+  if (!isRead) return;
   const lost = lostByOperator();
   const rows = rankOperators(all, lost).slice(0, ROWS).map((one) => operatorRow(one, lost !== undefined));
   const { level, text } = operatorWords(all, blamed(node.status));
@@ -66,6 +68,7 @@ export function showCommittees() {
 
 export async function lookAtCommittees() {
   all = inOrder((await ask("committees")).committees);
+  isRead = true;
   showCommittees();
 }
 

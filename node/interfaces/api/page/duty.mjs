@@ -1,7 +1,7 @@
 // What the record of a lost duty says in words: who led, who was missing, who was late. The rules are those of `capstan duty SLOT`.
 import { payloadLoss, payloadWords, reachedNoBlock, roleWords } from "./results.mjs";
 import { list, operators, plain, plural, seconds } from "./words.mjs";
-/** @import { Duty, Part, Reason, Story, Times } from "./types.d.ts" */
+/** @import { Blame, Duty, Part, Reason, Story, Times } from "./types.d.ts" */
 
 /** How far behind the others is late, in microseconds: what a message needs around the world and back is less. */
 const LATE = 150_000;
@@ -57,12 +57,11 @@ function stuckAt(duty) {
   return quorumTime(heard(duty, "prepares"), quorumOf(duty.operators?.length ?? 0)) === undefined ? "prepares" : "commits";
 }
 
-/** Who did not do its part. @param {Duty} duty @returns {string[]} */
-export function missing(duty) {
+/** Who was not heard at all, and who else lacks the step that the duty waited for. @param {Duty} duty */
+function absentees(duty) {
   // a node that has stopped hears nobody
   const all = duty.reason === "node_stopped" ? [] : (duty.operators ?? []);
   const silent = all.filter((operator) => !wasHeard(duty, operator));
-  const lines = silent.length > 0 ? [`${operators(silent)} ${silent.length === 1 ? "was" : "were"} not heard at all`] : [];
   const step = stuckAt(duty);
   const others = all.filter((operator) => {
     if (!step || silent.includes(operator)) return false;
@@ -70,13 +69,20 @@ export function missing(duty) {
     const couldPropose = (duty.heard?.round ?? 1) <= 1 || Object.keys(heard(duty, "round_changes")).length >= quorumOf(all.length);
     return step === "proposals" ? couldPropose && reportedRound(duty)?.leader === operator : !(operator in heard(duty, step));
   });
+  return { silent, others, step };
+}
+
+/** Who did not do its part. @param {Duty} duty @returns {string[]} */
+export function missing(duty) {
+  const { silent, others, step } = absentees(duty);
+  const lines = silent.length > 0 ? [`${operators(silent)} ${silent.length === 1 ? "was" : "were"} not heard at all`] : [];
   if (step && others.length > 0) lines.push(`${operators(others)} sent no ${STEPS.find(([part]) => part === step)?.[1]}`);
   return lines;
 }
 
-/** Who was late. Who answers to something that came late is not: only the first cause is told. @param {Duty} duty @returns {string[]} */
-export function late(duty) {
-  /** @type {string[]} */
+/** Who was late. Who answers to something that came late is not: only the first cause is told. @param {Duty} duty */
+function latecomers(duty) {
+  /** @type {{ operator: number, words: string }[]} */
   const lines = [];
   if (!duty.operators?.length) return lines;
   const quorum = quorumOf(duty.operators.length);
@@ -89,13 +95,31 @@ export function late(duty) {
       const complete = part === "proposals" ? undefined : quorumTime(others, quorum - 1);
       const behind = time - (complete ?? Infinity);
       const what = `${operators([operator])}: its ${name} came`;
-      if (behind > LATE) lines.push(`${what} ${seconds(behind)} after the others`);
-      else if (time > end) lines.push(`${what} ${seconds(time - end)} after the end of the round`);
+      if (behind > LATE) lines.push({ operator: Number(operator), words: `${what} ${seconds(behind)} after the others` });
+      else if (time > end) lines.push({ operator: Number(operator), words: `${what} ${seconds(time - end)} after the end of the round` });
     }
     const answeredTo = quorumTime(times, quorum) ?? Math.max(...Object.values(times));
     if (answeredTo > end) roundEnd = Infinity;
   }
   return lines;
+}
+
+/** @param {Duty} duty */
+export const late = (duty) => latecomers(duty).map(({ words }) => words);
+
+/** Whom a failed duty names. Nobody is missing where it did not wait for the operators, or where this node may be the deaf one. @param {Duty} duty @returns {Blame} */
+export function blameOf(duty) {
+  const { silent, others, step } = absentees(duty);
+  const { own_operator: own, operators: all = [], bad_partial_signatures: bad = [], disagreeing = [] } = duty;
+  const hasWaited = step !== undefined && duty.reason !== "node_stopped" && all.length > 0;
+  const isAlone = hasWaited && own != null && all.every((operator) => operator === own || silent.includes(operator));
+  return {
+    hasWaited,
+    isAlone,
+    missing: hasWaited && !isAlone ? [...silent, ...others] : [],
+    late: [...new Set(latecomers(duty).map(({ operator }) => operator))],
+    invalid: [...new Set([...bad, ...disagreeing])],
+  };
 }
 
 /** How long this node waited for each party, by that party's own time. @param {Duty} duty */

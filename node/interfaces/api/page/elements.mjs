@@ -70,15 +70,18 @@ function fill(place, ...children) {
   });
 }
 
+/** Gives the focus to what stands for the same as an element that is gone. @param {Element | null} place @param {Element} gone */
+export function refocus(place, gone) {
+  const moved = [...(place?.querySelectorAll(gone.tagName) ?? [])].find((one) => isSame(one, gone));
+  if (moved instanceof HTMLElement) moved.focus({ preventScroll: true });
+}
+
 /** @param {string} id @param {(Node | string)[]} children */
 export function put(id, children) {
   const place = byId(id);
   const focused = document.activeElement;
   fill(place, ...children);
-  if (!focused || focused.isConnected) return;
-  // the focus follows its link to where that is now
-  const moved = [...place.querySelectorAll(focused.tagName)].find((one) => isSame(one, focused));
-  if (moved instanceof HTMLElement) moved.focus({ preventScroll: true });
+  if (focused && !focused.isConnected) refocus(place, focused);
 }
 
 /** @param {string} id @param {string} text */
@@ -86,6 +89,9 @@ export const say = (id, text) => put(id, prose(text));
 
 /** A line of a definition list. @param {string} name @param {(Node | string)[]} lines */
 export const row = (name, lines, attributes = {}) => make("div", attributes, make("dt", {}, name), make("dd", {}, ...lines.map((line) => (typeof line === "string" ? para(line) : make("p", {}, line)))));
+
+/** The lines of a definition list that have something to say. @param {[string, (Node | string)[]][]} facts */
+export const factRows = (facts) => facts.flatMap(([name, lines]) => (lines.length ? [row(name, lines)] : []));
 
 /** A row of a table. @param {(Node | string)[]} cells @param {string} [level] @param {string} [tag] */
 export const tableRow = (cells, level = "none", tag = "td") => make("tr", { "data-level": level }, ...cells.map((cell) => make(tag, {}, cell)));
@@ -101,7 +107,7 @@ export const table = (names, rows, kind = "records") => make("table", { class: k
 
 /** A section of a view. @param {string} id @param {string} title @param {{ width?: string, level?: string, note?: string }} how @param {Node[]} body */
 export const card = (id, title, { width = "half", level = "none", note = "" }, ...body) =>
-  make("section", { id, class: width, "data-level": level, "data-key": id }, make("h2", {}, title, " ", make("small", {}, note)), ...body);
+  make("section", { id, class: width, "data-level": level, "data-key": id }, make("h2", { tabindex: -1 }, title, " ", make("small", {}, note)), ...body);
 
 /** A card with a headline and a table. @param {string} id @param {string} level @param {string} headline @param {Node[]} rows */
 export function answer(id, level, headline, rows) {

@@ -1,7 +1,7 @@
-// The status's registry, clock, guards and disks, in words. Everything here is pure.
+// The status's registry, clock, forks, guards and disks, in words. Everything here is pure.
 import { levelAmong } from "./causes.mjs";
-import { bytes, count, isWeak, operators, plain, plural, span, worstFirst } from "./words.mjs";
-/** @import { Disk, Fact, Finding, Level, Status } from "./types.d.ts" */
+import { bytes, clock, count, day, isWeak, operators, plain, plural, sentence, span, worstFirst } from "./words.mjs";
+/** @import { Disk, Fact, Finding, Level, NextFork, Status } from "./types.d.ts" */
 
 /** @param {string} name @param {string} text @param {Level} [level] @returns {Fact} */
 const fact = (name, text, level = "none") => ({ name, text, level });
@@ -102,6 +102,26 @@ function guardFacts({ doppelganger, registrations_differ: differences = [], bloc
   return all;
 }
 
+const DAY = 86_400;
+
+/** @param {string} name @param {NextFork | null} fork @param {number} now in seconds since 1970 @returns {Fact} */
+function nextForkFact(name, fork, now) {
+  if (!fork) return fact(name, "none is scheduled");
+  const left = fork.begins_at - now;
+  const millis = fork.begins_at * 1000;
+  // whole days, as `capstan status` counts them
+  const when = left <= 0 ? "has begun" : `in ${left < 2 * DAY ? span(left) : plural(Math.floor(left / DAY), "day")}`;
+  const text = `${sentence(fork.name)} ${when}, on ${day(millis)} ${new Date(millis).getFullYear()} at ${clock(millis)} (epoch ${fork.epoch})`;
+  return fork.lacking.length ? { ...finding(name, text), lacks: fork.lacking.map((one) => `Lacking: ${one.sentence}`) } : fact(name, text);
+}
+
+/** The time left counts from the node's slot, since the reader's clock may be wrong. @param {Status} status @param {number} since @returns {Fact[]} */
+function nextForkFacts({ next_forks: next, genesis_time: genesis = 0, slot, slot_millis: millis = 0 }, since) {
+  if (!next) return [fact("Next forks", "not known yet")];
+  const now = genesis + (slot * millis) / 1000 + since;
+  return [nextForkFact("Next fork of Ethereum", next.ethereum, now), nextForkFact("Next fork of SSV", next.ssv, now)];
+}
+
 /** @param {string} name @param {Record<string, number>} [counts] @returns {Fact[]} */
 function countFacts(name, counts = {}) {
   const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
@@ -120,6 +140,7 @@ export function facts(status, since = 0) {
     clockFact(status),
     ...machineFacts(status),
     ...guardFacts(safety),
+    ...nextForkFacts(status, since),
   ];
   if (status.operator_names?.problem) all.push(finding("Names", status.operator_names.problem));
   if (duties) {
@@ -130,8 +151,11 @@ export function facts(status, since = 0) {
   return [...all.filter(isWeak).sort(worstFirst), ...all.filter((one) => !isWeak(one))];
 }
 
-/** @param {Status} status @returns {Finding[]} */
-export const factFindings = (status) => facts(status).filter((one) => one.isFinding).map(({ name, text }) => ({ text: `${name}: ${text}`, place: "chain" }));
+/** @param {Fact} one @returns {Finding} */
+const findingOf = ({ name, text, lacks }) => ({ text: `${name}: ${text}${lacks ? `; ${plural(lacks.length, "thing is", "things are")} lacking` : ""}`, place: "chain" });
+
+/** @param {Status} status */
+export const factFindings = (status) => facts(status).filter((one) => one.isFinding).map(findingOf);
 
 /** `used` is from 0 to 1, and null if it is not known. @param {Disk} disk @returns {Fact & { used: number | null }} */
 export function diskFact({ holds, path, free_bytes: free, total_bytes: total, is_low, is_full }) {

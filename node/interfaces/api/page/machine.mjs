@@ -5,7 +5,7 @@ import { node, statusAge } from "./node.mjs";
 /** @import { Disk, Fact } from "./types.d.ts" */
 
 /** @param {Fact} fact */
-const line = ({ name, text, level }) => row(name, [text], { "data-level": level });
+const line = ({ name, text, level, lacks = [] }) => row(name, [text, ...lacks], { "data-level": level });
 
 /** @param {Disk} disk */
 function diskLine(disk) {

@@ -7,8 +7,7 @@ export const byIndex = (a, b) => (a.index ?? Infinity) - (b.index ?? Infinity) |
 /** Whether a key or an address begins as typed, and ends as typed behind the dots of a short form. @param {string} text @returns {(hex: string) => boolean} */
 function hexTest(text) {
   const [, start, end = ""] = /^(?:0x)?([0-9a-f]*)(?:(?:…|\.+)([0-9a-f]*))?$/.exec(text) ?? [];
-  // a number of a few digits is meant as an index, and would be the start of some key by chance
-  if (start === undefined || /^\d{0,7}$/.test(text)) return () => false;
+  if (start === undefined || text === "") return () => false;
   return (hex) => hex.toLowerCase().startsWith(start, 2) && hex.toLowerCase().endsWith(end);
 }
 
@@ -17,7 +16,9 @@ export function search(all, typed) {
   const text = typed.trim().toLowerCase();
   const fits = hexTest(text);
   const isNumber = /^\d+$/.test(text);
-  const validators = all.filter(({ index, public_key }) => (isNumber && String(index).startsWith(text)) || fits(public_key));
+  // digits are more often meant as an index than as the start of a key
+  const numbered = new Set(all.filter(({ index }) => isNumber && String(index).startsWith(text)));
+  const validators = [...numbered, ...all.filter((one) => !numbered.has(one) && fits(one.public_key))];
   /** @type {Map<string, number>} */
   const owners = new Map();
   for (const { owner } of all) if (owner && fits(owner)) owners.set(owner, (owners.get(owner) ?? 0) + 1);

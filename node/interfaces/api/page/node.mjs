@@ -43,7 +43,10 @@ export const isOld = (millis) => millis > 0 && Date.now() - millis >= 2 * paceMi
 /** In seconds. Ages go on while the node is silent. */
 export const statusAge = () => Math.max(0, Date.now() - node.answeredAt) / 1000;
 
-/** Below 0 for a slot to come. It counts from the node's slot, since the reader's clock may be wrong. @param {number} slot */
-export const secondsSince = (slot) => lengthOf(slotNow() - slot) + statusAge();
+/** Below 0 for a slot to come. It counts from the node's slot: the reader's clock may be wrong, and only tells how far into that slot the status came. @param {number} slot */
+export function secondsSince(slot) {
+  const into = node.answeredAt - timeOf(slotNow());
+  return lengthOf(slotNow() - slot) + statusAge() + (into > 0 && into < slotMillis() ? into / 1000 : 0);
+}
 
 export const validatorCount = () => Object.values(node.status?.validators?.by_state ?? {}).reduce((a, b) => a + b, 0);

@@ -1,9 +1,9 @@
 // The operator's page: asks the node every slot, and has each section show what it says.
-import { onMove } from "./address.mjs";
+import { onMove, toSection } from "./address.mjs";
 import { Locked, Refusal, ask } from "./answers.mjs";
 import { showAge, showBanner } from "./banner.mjs";
 import { showBeaconNodes } from "./beacon.mjs";
-import { lookAtBlocks, showBlocks } from "./blocks.mjs";
+import { lookAtBlocks, lookAtProposals, showBlocks } from "./blocks.mjs";
 import { lookAtClusters } from "./clusters.mjs";
 import { lookAtCommittees, showCommittees } from "./committees.mjs";
 import { make } from "./elements.mjs";
@@ -11,7 +11,7 @@ import { showGrid } from "./grid.mjs";
 import { lookAtLatency } from "./latency.mjs";
 import { showMachine } from "./machine.mjs";
 import { node, paceMillis } from "./node.mjs";
-import { doubtParts, markOldParts, part, updateParts } from "./parts.mjs";
+import { doubtParts, isFilled, markOldParts, part, updateParts } from "./parts.mjs";
 import { lookAtPeers } from "./peers.mjs";
 import { startRange } from "./range.mjs";
 import { lookAtRewards } from "./rewards.mjs";
@@ -23,13 +23,14 @@ import { showUpcoming } from "./upcoming.mjs";
 import { showValidators } from "./validators.mjs";
 import { lookAtView, markOldView, startViews, viewTitle } from "./views.mjs";
 import { useNames } from "./words.mjs";
-import { showWorking } from "./working.mjs";
+import { lookAtFailures, showWorking } from "./working.mjs";
 
-const slots = part(["working", "duties"], async () => {
+const slots = part(["working"], async () => {
   await lookAtSlots();
   showWorking();
   showGrid();
 });
+part(["duties"], lookAtFailures, slots);
 const history = part(["history"], () => lookAtHistory().then(showWorking), slots);
 part(["latency"], lookAtLatency, history);
 const rewards = part(["rewards", "income"], async () => {
@@ -37,7 +38,9 @@ const rewards = part(["rewards", "income"], async () => {
   // the operators' table has what each of them cost
   showCommittees();
 });
-part(["blocks"], lookAtBlocks, rewards, slots);
+// the newest blocks are in the records, which do not need the rewards
+const proposals = part([], lookAtProposals, slots);
+part(["blocks"], lookAtBlocks, rewards, proposals);
 part(["operators", "committees"], lookAtCommittees);
 part(["score"], showScore);
 part(["upcoming"], showUpcoming);
@@ -46,6 +49,16 @@ part(["chain"], showMachine);
 part(["clusters"], lookAtClusters);
 part(["peers"], lookAtPeers);
 part(["validators"], showValidators);
+
+/** The browser cannot go to a section of the first address: each is hidden until it has its answer. */
+let hasArrived = false;
+
+function partEnded() {
+  showBanner();
+  if (hasArrived || !isFilled()) return;
+  hasArrived = true;
+  if (scrollY === 0 && document.activeElement === document.body) toSection();
+}
 
 async function look() {
   try {
@@ -61,9 +74,9 @@ async function look() {
     node.silence = error instanceof Refusal ? `It says: ${error.message}.` : "";
   }
   const isSeen = node.silence === null && !document.hidden;
-  if (isSeen && !viewTitle()) updateParts(showBanner);
+  if (isSeen && !viewTitle()) updateParts(partEnded);
   else doubtParts();
-  if (isSeen) void lookAtView().then(showTime);
+  if (!document.hidden) void lookAtView().then(showTime);
   showTime();
 }
 
@@ -110,7 +123,10 @@ async function follow() {
   }
 }
 
-for (const title of document.querySelectorAll("h2")) title.after(make("p", { class: "trouble", id: `${title.parentElement?.id}-trouble` }));
+for (const title of document.querySelectorAll("h2")) {
+  title.tabIndex = -1;
+  title.after(make("p", { class: "trouble", id: `${title.parentElement?.id}-trouble` }));
+}
 startRange();
 startViews();
 startSearch();

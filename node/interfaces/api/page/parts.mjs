@@ -64,5 +64,8 @@ export function markOldParts() {
   for (const { ids, shownAt } of all) for (const id of ids) byId(id).classList.toggle("stale", isOld(shownAt));
 }
 
+/** Whether every section is shown, be it only with why it has no answer. */
+export const isFilled = () => all.every(({ ids }) => ids.every((id) => !byId(id).hidden));
+
 /** Whether every section has its answer: only then nothing is known to be wrong. */
 export const isWhole = () => all.every(({ problem, shownAt }) => problem === "" && !isOld(shownAt));

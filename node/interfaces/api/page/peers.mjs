@@ -6,6 +6,7 @@ import { peerFault, peerSummary, plain, plural, sentence } from "./words.mjs";
 
 /** @type {Peer[]} */
 let peers = [];
+let isRead = false;
 
 /** @param {Peer} peer */
 function peerBlock(peer) {
@@ -18,10 +19,12 @@ function peerBlock(peer) {
 
 export async function lookAtPeers() {
   peers = (await ask("peers")).peers;
+  isRead = true;
   showPeers();
 }
 
 function showPeers() {
+  if (!isRead) return;
   const bad = peers.filter((peer) => peerFault(peer));
   say("peers-summary", `${peerSummary(peers)}${bad.length > 0 ? ` ${plural(bad.length, "bad one")}.` : ""}`);
   put("peers-bad", bad.slice(0, WORST).map(peerBlock));

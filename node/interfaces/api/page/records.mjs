@@ -39,6 +39,9 @@ export class Records {
   }
 }
 
+/** The duty that comes first where an address names none. */
+export const USUAL_ROLE = "attester";
+
 export const NO_RECORD = "No duty is on record: there was none, the node was not running, or it no longer keeps records so old.";
 
 /** Since the start of the slot. @param {number | null | undefined} micros */
@@ -47,7 +50,7 @@ export const into = (micros) => (micros == null ? "" : `${(micros / 1e6).toFixed
 /** @param {Duty} duty @param {(Node | string)[]} first the cells that tell the rows apart */
 function dutyRow(duty, first) {
   const { level, words } = resultOf(duty);
-  const role = link({ validator: duty.validator_index, slot: duty.slot }, sentence(roleWords(duty.role)));
+  const role = link({ validator: duty.validator_index, slot: duty.slot, role: duty.role === USUAL_ROLE ? undefined : duty.role }, sentence(roleWords(duty.role)));
   return { cells: [...first, role, words, into(duty.micros.submitted), String(duty.round ?? "")], level };
 }
 

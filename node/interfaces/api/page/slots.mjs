@@ -1,13 +1,15 @@
 // The counts of duties by slot: the newest at every look, older ones once, and their chart.
+import { accounts } from "./accounts.mjs";
 import { placeOfEpochs } from "./address.mjs";
 import { ask } from "./answers.mjs";
 import { chart } from "./chart.mjs";
 import { put, say } from "./elements.mjs";
 import { epochLength, epochOf, epochsIn, lengthOf, slotNow, startOf, validatorCount } from "./node.mjs";
+import { lossOf, outageAround } from "./outage.mjs";
 import { isLong, range } from "./range.mjs";
 import { MOST_EPOCHS, dutyColumn, epochsToLoad, stretches } from "./trends.mjs";
 import { NO_BLOCK, NO_PAYLOAD, failures, span } from "./words.mjs";
-/** @import { Reason, Slot } from "./types.d.ts" */
+/** @import { Reason, Slot, Stretch } from "./types.d.ts" */
 
 /** Epochs of the grid. */
 export const RECENT = 4;
@@ -74,7 +76,7 @@ export function historyStart() {
 export function historyWords() {
   const from = Math.max(historyStart(), recorded.first);
   const covered = `last ${span(lengthOf(slotNow() - from))}`;
-  if (historyStart() < recorded.first) return `${covered}, reading more…`;
+  if (historyStart() < recorded.first) return `only the ${covered} so far`;
   return from > startOf(epochsIn(range().seconds)) ? `only the ${covered}` : `last ${range().words}`;
 }
 
@@ -87,9 +89,16 @@ export function historyStretches(most) {
 /** @param {{ from: number, to: number }} epochs */
 export const slotsOf = ({ from, to }) => slotsIn(from * epochLength(), (to + 1) * epochLength() - 1);
 
+/** @param {number} epoch */
+const lossAt = (epoch) => lossOf(slotsOf({ from: epoch, to: epoch }), accounts.at(epoch));
+
+/** Where some epochs of the overview lead if they have lost duties. @param {Stretch} stretch */
+export const placeOfOutage = (stretch) => placeOfEpochs(outageAround(stretch, lossAt));
+
 function show() {
+  const columns = historyStretches(32).map((epochs) => dutyColumn(epochs, slotsOf(epochs), epochOf(recorded.last)));
   say("history-range", slotNow() ? historyWords() : "");
-  put("duties-chart", chart("duties", historyStretches(32).map((epochs) => dutyColumn(epochs, slotsOf(epochs))), { placeOf: placeOfEpochs }));
+  put("duties-chart", chart("duties", columns, { placeOf: placeOfEpochs, placeOfLoss: placeOfOutage }));
 }
 
 export async function lookAtHistory() {

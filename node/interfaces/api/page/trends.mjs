@@ -29,11 +29,19 @@ export function axisEnd(most) {
 /** Rounded down: 100 % means that nothing is missing. @param {number} part @param {number} whole */
 export const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 10} %`;
 
-/** @param {number} gwei */
-export const eth = (gwei) => `${gwei > 0 && gwei < 1000 ? "<0.000001" : gwei && (gwei / 1e9).toFixed(Math.abs(gwei) < 1e8 ? 6 : 4)} ETH`;
+/** What is too small for its decimals says so. @param {number} gwei */
+export function eth(gwei) {
+  if (gwei !== 0 && Math.abs(gwei) < 1000) return `${gwei > 0 ? "<" : ">-"}0.000001 ETH`;
+  return `${gwei && (gwei / 1e9).toFixed(Math.abs(gwei) < 1e8 ? 6 : 4)} ETH`;
+}
 
-/** @param {string} amount with 18 decimals @param {string} asset */
-export const tokens = (amount, asset) => `${(Number(amount) / 1e18).toLocaleString("en", { maximumSignificantDigits: 4 })} ${asset}`;
+/** Digits are cut off and never rounded, and dots stand for them. A tiny amount keeps four. @param {string} amount with 18 decimals @param {string} asset */
+export function tokens(amount, asset) {
+  const whole = BigInt(amount) / 10n ** 18n;
+  const decimals = amount.padStart(18, "0").slice(-18).replace(/0+$/, "");
+  const shown = decimals.slice(0, whole ? 6 : Math.max(6, decimals.search(/[1-9]/) + 4));
+  return `${whole.toLocaleString("en")}${shown && `.${shown}`}${shown === decimals ? "" : "…"} ${asset}`;
+}
 
 /** @param {Earnings | null | undefined} earnings */
 export function earningsWords(earnings) {
@@ -49,11 +57,15 @@ export function withRest(parts, named, others) {
   return rest.length < 2 ? sorted : [...sorted.slice(0, named), { name: `${rest.length} ${others}`, amount: rest.reduce((all, one) => all + one.amount, 0) }];
 }
 
-/** Epochs without records are not known: the node may have been off. @param {Stretch} epochs @param {Slot[]} slots @returns {Column} */
-export function dutyColumn(epochs, slots) {
+/** Epochs without records are not known: the node may have been off. @param {Stretch} epochs @param {Slot[]} slots @param {number} [present] the epoch whose duties may be still to come @returns {Column} */
+export function dutyColumn(epochs, slots, present = Infinity) {
   const { submitted, failed, not_included: absent, without_payload: empty } = sum(slots);
+  if (submitted + failed === 0) return epochs;
+  const seen = new Set(slots.map(({ epoch }) => epoch).filter((epoch) => epoch !== null && epoch !== present));
+  const blank = Math.min(epochs.to, present - 1) - epochs.from + 1 - seen.size;
   const text = `${count(submitted)} submitted${absent ? ` (${count(absent)} reached no block)` : ""}${empty ? ` (${count(empty)} without payload)` : ""}, ${count(failed)} failed`;
-  return submitted + failed ? { ...epochs, values: [submitted - absent - empty, failed + absent + empty], text } : epochs;
+  const column = { ...epochs, values: /** @type {[number, number]} */ ([submitted - absent - empty, failed + absent + empty]), text };
+  return blank > 0 ? { ...column, isPartial: true, text: `${text}; ${plural(blank, "epoch")} without records` } : column;
 }
 
 /** @param {Stretch} epochs @param {number[]} times in milliseconds @returns {Column} */
@@ -66,10 +78,13 @@ export function latencyColumn(epochs, times) {
 }
 
 /** @param {Epoch} one */
-const isKnown = ({ sums }) => sums?.unknown === 0;
+export const isKnown = ({ sums }) => sums?.unknown === 0;
 
 /** Such an epoch has all its amounts, but no balance confirms them. @param {Epoch} one */
 const isUnchecked = (one) => isKnown(one) && Boolean(one.sums?.unchecked);
+
+/** Whether all the rewards of at least one validator are known. @param {Epoch} one */
+const hasWhole = ({ sums }) => Boolean(sums?.checked || sums?.unchecked);
 
 /** What some epochs lack, to follow their amounts. @param {Epoch[]} epochs */
 function flaws(epochs) {
@@ -102,15 +117,17 @@ export function total(epochs) {
   return known.length ? all : null;
 }
 
-/** In percent of the ideal, since one block is worth thousands of attestations. An epoch that is known in part does not count. @param {Stretch} stretch @param {Epoch[]} epochs its own @returns {Column} */
+/** In percent of the ideal, since one block is worth thousands of attestations. It counts what the card counts. @param {Stretch} stretch @param {Epoch[]} epochs its own @returns {Column} */
 export function rewardColumn(stretch, epochs) {
-  const known = epochs.filter(isKnown);
-  const gwei = total(known);
+  const gwei = total(epochs);
   if (!gwei) return stretch;
   const { earned, ideal } = gwei;
   const lost = earned >= ideal ? 0 : earned > 0 ? 100 - (100 * earned) / ideal : 100;
   const lacking = flaws(epochs);
-  return { ...stretch, values: [100 - lost, lost], isPartial: lacking !== "", text: `${eth(earned)} earned, ${eth(ideal - earned)} lost${lacking}` };
+  const text = `${eth(earned)} earned, ${eth(ideal - earned)} lost${lacking}`;
+  // mere parts of validators show a loss, but not that all was well
+  if (lost < 1 && !epochs.some((one) => isKnown(one) || hasWhole(one))) return earned ? { ...stretch, text } : stretch;
+  return { ...stretch, values: [100 - lost, lost], isPartial: lacking !== "", text };
 }
 
 /** An outage of this node leaves no failed duties, only a loss. @param {Epoch[]} epochs @returns {Finding[]} */
@@ -126,11 +143,14 @@ function partly(amounts, unknown) {
   return known.length ? `${eth(known.reduce((a, b) => a + b))}${unknown ? ` + ${unknown} not known` : ""}` : "not known";
 }
 
+/** @param {Amounts["missed_payloads_by_cause"][string][]} missed */
+export const missedWords = (missed) => partly(missed.map((one) => one.gwei), missed.reduce((all, one) => all + one.unknown, 0));
+
 /** @param {Epoch[]} asked those of the range, oldest first @param {RewardedBlock[]} blocks theirs @returns {{ headline: string, summary: string, rows: [string, string][] }} */
 export function rewardWords(asked, blocks) {
   const epochs = accountable(asked);
   const gwei = total(epochs);
-  if (!gwei || !epochs.some(({ sums }) => sums?.checked || sums?.unchecked)) {
+  if (!gwei || !epochs.some(hasWhole)) {
     const last = asked.findLast((one) => !one.is_pending);
     return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? last?.unknown_parts?.[0]?.why ?? ""), rows: [] };
   }
@@ -143,7 +163,7 @@ export function rewardWords(asked, blocks) {
   const rows = [["Lost", eth(ideal - earned)]];
   for (const { name, amount } of withRest(causes, 3, "other causes")) rows.push([`– ${name}`, eth(amount)]);
   if (paid.length) rows.push(["MEV and fees, on top", `${partly(paid, paid.filter((one) => one === null).length)}${unchecked ? `, ${unchecked} unchecked` : ""}`]);
-  if (missed.length) rows.push(["MEV and fees missed", partly(missed.map((one) => one.gwei), missed.reduce((all, one) => all + one.unknown, 0))]);
+  if (missed.length) rows.push(["MEV and fees missed", missedWords(missed)]);
   const begun = epochs[0] === asked[0] ? "" : ", all that are on record";
   const summary = `${ideal > 0 ? `${percent(earned, ideal)} of the ideal in ` : ""}${plural(epochs.length, "epoch")}${begun}${flaws(epochs)}`;
   return { headline: `${eth(earned)} earned`, summary, rows };

@@ -1,9 +1,16 @@
 // What the node answers, for the compiler alone: the node does not serve this file.
-// Fields that older versions lack, or that a node leaves out while it starts, are optional.
+// Fields that a node may leave out, or that the samples of `scripts/page` do, are optional.
 
 export interface Fork {
   detail: string;
   is_urgent: boolean;
+}
+
+export interface NextFork {
+  name: string;
+  epoch: number;
+  begins_at: number;
+  lacking: { code: string; sentence: string }[];
 }
 
 export interface Safety {
@@ -129,6 +136,8 @@ export interface Status {
   dropped?: Record<string, number>;
   safety?: Safety;
   forks?: Fork[];
+  /** Null until the node knows its chain. */
+  next_forks?: { ethereum: NextFork | null; ssv: NextFork | null } | null;
   standby?: { name: string; is_active: boolean } | null;
   /** 0 until the node knows its chain. */
   slot: number;
@@ -322,7 +331,7 @@ export type Level = "bad" | "watch" | "good" | "none";
 export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isJudged: boolean, late: number, lost: number };
 export type Counts = Pick<Slot, "submitted" | "failed" | "running" | "not_included" | "without_payload">;
 /** The fields of an address. */
-export type Place = Partial<Record<"owner" | "validator" | "slot" | "epochs" | "validators" | "search" | "page" | "range", string | number>>;
+export type Place = Partial<Record<"owner" | "validator" | "slot" | "role" | "epochs" | "validators" | "search" | "page" | "range", string | number>>;
 /** What is opened in place of the overview. `load` is called every slot; it may `draw` what it has so far, which says whether the view is still open. */
 export type View = { readonly title: string, load: (draw: () => boolean) => Promise<void>, trail?: () => Node[], head: () => Node[], cards: () => Node[] };
 /** Epochs, both included. */
@@ -330,8 +339,10 @@ export type Stretch = { from: number, to: number };
 /** Without `values` it is not known. */
 export type Column = Stretch & { values?: [number, number], isPartial?: boolean, text?: string };
 export type BlockRow = { slot: number, validator: number, level: Level, outcome: string, value: string, reward: string, isWithoutPayload?: boolean };
-/** `isDetail`: only for who looks closer. `isFinding`: also listed at the top. */
-export type Fact = { name: string, text: string, level: Level, isDetail?: boolean, isFinding?: boolean };
+/** `isDetail`: only for who looks closer. `isFinding`: also listed at the top. `lacks`: a line for each thing that is lacking. */
+export type Fact = { name: string, text: string, level: Level, isDetail?: boolean, isFinding?: boolean, lacks?: string[] };
 /** `place` is the section that has more. */
 export type Finding = { text: string, place: string };
+/** The operators that a failed duty names. `hasWaited`: for operators. `isAlone`: this node heard no other. */
+export type Blame = { hasWaited: boolean, isAlone: boolean, missing: number[], late: number[], invalid: number[] };
 export type Story = { title: string, meaning: string, rows: [string, string[]][] };

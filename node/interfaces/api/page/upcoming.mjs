@@ -20,8 +20,10 @@ function seatsIn(period, isMeant) {
 
 /** @param {(index: number) => boolean} isMeant */
 function upcomingOf(isMeant) {
-  const { proposals: all = [], proposals_known_until: known = null, sync_committees: periods = [] } = node.status?.upcoming ?? {};
-  const proposals = all.filter((one) => isMeant(one.validator_index));
+  const { proposals: all = [], proposals_known_until: last = null, sync_committees: periods = [] } = node.status?.upcoming ?? {};
+  // while the node is silent, what was to come passes
+  const known = last !== null && secondsSince(last + 1) < 0 ? last : null;
+  const proposals = all.filter((one) => isMeant(one.validator_index) && secondsSince(one.slot + 2) < 0);
   const [next] = proposals;
   const isAtRisk = next && stopsBlocks(node.status);
   const rows = proposals.map(({ slot, validator_index }) => tableRow([clock(timeOf(slot), "medium"), slotLink(slot), validatorLink(validator_index)]));
@@ -30,7 +32,7 @@ function upcomingOf(isMeant) {
   const following = periods.find((one) => one.from_slot > slotNow());
   return {
     level: isAtRisk ? "bad" : "none",
-    headline: next ? `Proposal ${until(next.slot)}` : known !== null ? `No proposal for ${span(-secondsSince(known + 1))}` : validatorCount() || !node.status?.ready ? "Not known" : "No validators",
+    headline: next ? `Proposal ${until(next.slot)}` : known !== null ? `No proposal in the next ${span(-secondsSince(known + 1))}` : validatorCount() || !node.status?.ready ? "Not known" : "No validators",
     summary: isAtRisk ? "It may be missed unless the node is ready by then." : horizon,
     rows: next ? [tableRow(["When", "Slot", "Validator"], "none", "th"), ...rows] : [],
     seats: validatorCount() ? [row("Sync committee", [seatsIn(present, isMeant)]), row("The next one", [seatsIn(following, isMeant)])] : [],

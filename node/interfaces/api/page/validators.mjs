@@ -4,6 +4,7 @@ import { Directory, everybody } from "./directory.mjs";
 import { SHOWN, aside, card, joined, make, put, table } from "./elements.mjs";
 import { search } from "./matching.mjs";
 import { node, validatorCount } from "./node.mjs";
+import { reading } from "./reading.mjs";
 import { BAD_STATES, count, plain, plural, short, statesInUse } from "./words.mjs";
 /** @import { Validator, View } from "./types.d.ts" */
 
@@ -25,11 +26,11 @@ function validatorRow({ public_key, index, owner, operators, state, because }) {
 
 /** The page of a list that the address names, with links to the others. @param {Validator[] | null} all @param {string} gap */
 export function validatorTable(all, gap) {
-  if (!all?.length) return [aside(all ? "None." : "Reading…")];
+  if (!all?.length) return [aside(all ? "None." : reading())];
   const pages = Math.ceil(all.length / SHOWN);
   const page = Math.min(pages, Math.max(1, Math.floor(Number(here().get("page"))) || 1));
   const shown = all.slice((page - 1) * SHOWN, page * SHOWN);
-  const turn = (/** @type {number} */ to, /** @type {string} */ text) => (to >= 1 && to <= pages ? [link({ ...Object.fromEntries(here()), page: to }, text)] : []);
+  const turn = (/** @type {number} */ to, /** @type {string} */ text) => (to >= 1 && to <= pages ? [link({ ...Object.fromEntries(here()), page: to }, text, "view-validators")] : []);
   const position = make("span", {}, `${count((page - 1) * SHOWN + 1)} to ${count((page - 1) * SHOWN + shown.length)} of ${count(all.length)}`);
   return [
     aside(gap),

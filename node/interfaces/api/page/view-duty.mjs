@@ -2,6 +2,7 @@
 import { link } from "./address.mjs";
 import { STEPS, led, waits } from "./duty.mjs";
 import { aside, card, make, para, row, table } from "./elements.mjs";
+import { reading } from "./reading.mjs";
 import { NO_RECORD, Records, into, storyBlocks } from "./records.mjs";
 import { resultOf, roleWords } from "./results.mjs";
 import { whenWords } from "./view-slot.mjs";
@@ -32,7 +33,7 @@ function milestones({ micros }) {
 function hearing({ heard = {}, operators = [], own_operator: own }) {
   const steps = STEPS.filter(([part]) => Object.keys(heard[part] ?? {}).length > 0);
   const rows = operators.map((operator) => ({ cells: [operator === own ? `${operator} (you)` : nameOf(operator), ...steps.map(([part]) => into(heard[part]?.[operator]) || "–")] }));
-  return steps.length && rows.length ? [table(["Operator", ...steps.map(([, name]) => sentence(name))], rows, "figures")] : [];
+  return steps.length && rows.length ? [table(["Operator", ...steps.map(([, name]) => sentence(name))], rows, "records hearing")] : [];
 }
 
 /** @param {Duty} duty */
@@ -52,14 +53,14 @@ function dutyCard(duty) {
   );
 }
 
-/** @param {number} slot @param {string} validator its index or key @returns {View} */
-export function dutyView(slot, validator) {
+/** @param {number} slot @param {string} validator its index or key @param {string} role of the duty that comes first @returns {View} */
+export function dutyView(slot, validator, role) {
   const records = new Records(validator);
   return {
     title: `Validator ${short(validator)} in slot ${slot}`,
     trail: () => [link({ validator }, `Validator ${short(validator)}`), link({ slot }, `Slot ${slot}`)],
     load: () => records.load(slot, slot),
-    head: () => [aside(whenWords(slot)), para(records.duties?.length ? "" : records.duties ? NO_RECORD : "Reading…")],
-    cards: () => (records.duties ?? []).map(dutyCard),
+    head: () => [aside(whenWords(slot)), para(records.duties?.length ? "" : records.duties ? NO_RECORD : reading())],
+    cards: () => (records.duties ?? []).toSorted((a, b) => +(b.role === role) - +(a.role === role)).map(dutyCard),
   };
 }

@@ -5,13 +5,14 @@ import { blocksCard } from "./blocks.mjs";
 import { clusterBlock, clusterSummary, worstClustersFirst } from "./clusters.mjs";
 import { committeeBlock } from "./committees.mjs";
 import { Directory } from "./directory.mjs";
-import { SHOWN, card, make, para, row } from "./elements.mjs";
+import { SHOWN, aside, card, make, para, row } from "./elements.mjs";
+import { reading } from "./reading.mjs";
 import { ViewRewards } from "./rewards.mjs";
 import { upcomingCard } from "./upcoming.mjs";
 import { validatorTable } from "./validators.mjs";
-import { epochWords, neighbours, periodOf } from "./view-epochs.mjs";
+import { neighbours, periodOf } from "./view-epochs.mjs";
 import { whole } from "./view-validator.mjs";
-import { count, plain, short, statesInUse } from "./words.mjs";
+import { count, epochWords, plain, short, statesInUse } from "./words.mjs";
 /** @import { Cluster, Stretch, Validator, View } from "./types.d.ts" */
 
 /** @param {Validator[]} validators */
@@ -38,7 +39,7 @@ export function ownerView(owner, chosen) {
 
   function head() {
     const { all } = directory;
-    if (!all?.length) return [para(all ? "This node has no validator of this owner." : "Reading…")];
+    if (!all?.length) return [para(all ? "This node has no validator of this owner." : reading())];
     const recipients = [...new Set(clusters.map((one) => one.fee_recipient))].map(whole);
     const facts = [row("Address", [whole(owner)]), row("Validators", [stateWords(all)]), row("Clusters", [clusterSummary(clusters)]), ...(recipients.length ? [row("Fee recipient", recipients)] : [])];
     if (!chosen) return [make("dl", {}, ...facts)];
@@ -50,9 +51,10 @@ export function ownerView(owner, chosen) {
     const { all, gap } = directory;
     if (!all?.length) return [];
     const blocks = clusters.slice(0, SHOWN).flatMap((one) => [clusterBlock(one), ...(one.committee ? [committeeBlock(one.committee)] : [])]);
+    const rest = clusters.length > SHOWN ? `and ${count(clusters.length - SHOWN)} more: see /v1/clusters` : "";
     return [
       upcomingCard(new Set(all.flatMap(({ index }) => index ?? []))),
-      card("view-cluster", "Clusters and their committees", { width: "two-thirds" }, make("ul", { class: "blocks tiles" }, ...blocks)),
+      card("view-cluster", "Clusters and their committees", { width: "two-thirds" }, make("ul", { class: "blocks tiles" }, ...blocks), aside(rest)),
       ...rewards.cards({ owner }),
       ...blocksCard(rewards.blocks),
       card("view-validators", "Validators", { width: "whole" }, ...validatorTable(all, gap)),

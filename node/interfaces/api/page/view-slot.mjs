@@ -4,6 +4,7 @@ import { blockTable } from "./blocks.mjs";
 import { aside, card, make } from "./elements.mjs";
 import { epochOf, node, secondsSince, slotNow, timeOf } from "./node.mjs";
 import { rewardedRow } from "./proposals.mjs";
+import { reading } from "./reading.mjs";
 import { NO_RECORD, Records, slotTable, storyBlocks } from "./records.mjs";
 import { resultOf, tally } from "./results.mjs";
 import { ViewRewards } from "./rewards.mjs";
@@ -47,7 +48,7 @@ export function slotView(slot) {
     const { duties } = records;
     const steps = make("p", { class: "steps" }, ...(slot > 0 ? [link({ slot: slot - 1 }, `← Slot ${slot - 1}`)] : []), ...(slot < slotNow() ? [link({ slot: slot + 1 }, `Slot ${slot + 1} →`)] : []));
     if (slot > slotNow()) return [aside(whenWords(slot)), toCome(slot), steps];
-    const summary = duties?.length ? `${plural(duties.length, "duty", "duties")}: ${tally(duties)}` : duties ? NO_RECORD : "Reading…";
+    const summary = duties?.length ? `${plural(duties.length, "duty", "duties")}: ${tally(duties)}` : duties ? NO_RECORD : reading();
     return [aside(whenWords(slot)), make("p", { id: "slot-summary", role: "status" }, summary), steps];
   }
 

@@ -6,13 +6,14 @@ import { clusterBlock } from "./clusters.mjs";
 import { committeeBlock } from "./committees.mjs";
 import { aside, card, make, para, row } from "./elements.mjs";
 import { epochOf, slotNow } from "./node.mjs";
+import { reading } from "./reading.mjs";
 import { NO_RECORD, Records, historyTable } from "./records.mjs";
 import { resultOf, tally } from "./results.mjs";
 import { ViewRewards } from "./rewards.mjs";
 import { RECENT } from "./slots.mjs";
 import { upcomingCard } from "./upcoming.mjs";
-import { DETAILED, TOO_LONG, epochWords, neighbours, periodOf, slotsOfEpochs } from "./view-epochs.mjs";
-import { BAD_STATES, count, list, nameOf, plain, sentence, short } from "./words.mjs";
+import { DETAILED, TOO_LONG, neighbours, periodOf, slotsOfEpochs } from "./view-epochs.mjs";
+import { BAD_STATES, count, epochWords, list, nameOf, plain, sentence, short } from "./words.mjs";
 /** @import { Cluster, Duty, Stretch, Validator, View } from "./types.d.ts" */
 
 /** @param {string} hex */
@@ -68,7 +69,7 @@ export function validatorView(name, chosen) {
 
   function dutiesCard() {
     const { duties } = records;
-    const body = duties?.length ? historyTable(duties.toReversed()) : aside(!isDetailed ? TOO_LONG : duties ? NO_RECORD : "Reading…");
+    const body = duties?.length ? historyTable(duties.toReversed()) : aside(!isDetailed ? TOO_LONG : duties ? NO_RECORD : reading());
     const note = chosen ? `${epochWords(chosen)}, ${periodOf(chosen)}` : `last ${RECENT} epochs`;
     return card("view-duties", "Duties", { width: "whole", note }, neighbours(stretch(), { validator: name }), body);
   }
@@ -92,7 +93,7 @@ export function validatorView(name, chosen) {
     },
     trail: () => (validator?.owner ? [link({ owner: validator.owner }, `Owner ${short(validator.owner)}`)] : []),
     load,
-    head: () => [validator ? facts(validator, cluster, resultRows(records.duties ?? [], chosen)) : para(validator === null ? "This node has no such validator." : "Reading…")],
+    head: () => [validator ? facts(validator, cluster, resultRows(records.duties ?? [], chosen)) : para(validator === null ? "This node has no such validator." : reading())],
     cards,
   };
 }

@@ -1,9 +1,11 @@
 // Opens what the address names in place of the overview, and keeps it up to date.
-import { PART } from "./accounts.mjs";
 import { here, link, onMove } from "./address.mjs";
 import { Refusal, messageOf } from "./answers.mjs";
-import { aside, byId, joined, put, say } from "./elements.mjs";
+import { aside, byId, joined, put, refocus, say } from "./elements.mjs";
 import { isOld, node, slotNow } from "./node.mjs";
+import { LONGEST } from "./outage.mjs";
+import { reading, setProblem } from "./reading.mjs";
+import { USUAL_ROLE } from "./records.mjs";
 import { searchView, stateView } from "./validators.mjs";
 import { dutyView } from "./view-duty.mjs";
 import { epochsView } from "./view-epochs.mjs";
@@ -24,16 +26,16 @@ const FORMS = {
 function stretchOf(text) {
   const ends = text.split("-").map(Number);
   const from = Math.min(...ends);
-  return { from, to: Math.min(Math.max(...ends), from + PART - 1) };
+  return { from, to: Math.min(Math.max(...ends), from + LONGEST - 1) };
 }
 
 /** @param {Record<string, string>} fields @returns {View | null} none for the overview */
 function viewOf(fields) {
   const wrong = Object.entries(FORMS).find(([name, { form }]) => name in fields && !form.test(fields[name]));
   if (wrong) return { title: "This address names nothing", load: () => Promise.resolve(), head: () => [aside(wrong[1].words)], cards: () => [] };
-  const { slot, validator, owner, epochs, validators, search } = fields;
+  const { slot, validator, owner, epochs, validators, search, role = USUAL_ROLE } = fields;
   const stretch = epochs ? stretchOf(epochs) : null;
-  if (slot) return validator ? dutyView(Number(slot), validator) : slotView(Number(slot));
+  if (slot) return validator ? dutyView(Number(slot), validator, role) : slotView(Number(slot));
   if (validator) return validatorView(validator, stretch);
   if (owner) return ownerView(owner, stretch);
   if (stretch) return epochsView(stretch);
@@ -41,8 +43,15 @@ function viewOf(fields) {
   return search ? searchView(search) : null;
 }
 
-/** @type {{ view: View, name: string, isBusy: boolean, isDue: boolean, shownAt: number } | null} */
+/** `problem` is why its last reading failed. `left` is what had the focus when it was left, and the section of that. @typedef {{ view: View, name: string, isBusy: boolean, isDue: boolean, shownAt: number, problem: string, left?: { focused: Element, section: string } }} Opened */
+
+/** Views that Back shows again at once. Only then is there a place in them to return to. */
+const KEPT = 8;
+
+/** @type {Opened | null} */
 let opened = null;
+/** By name, the oldest first. @type {Map<string, Opened>} */
+const kept = new Map();
 /** What was used to leave the overview. @type {Element | null} */
 let opener = null;
 
@@ -52,9 +61,12 @@ export const viewTitle = () => opened?.view.title ?? "";
 function draw() {
   if (!opened) return;
   const { view } = opened;
+  const problem = node.silence === null ? opened.problem : node.isLocked ? "the node needs its token" : "the node did not answer";
+  setProblem(problem);
+  say("subject-trouble", problem && node.status ? `Not up to date: ${problem}.` : "");
   say("subject-title", view.title);
   put("trail", joined([link({}, "Overview"), ...((slotNow() && view.trail?.()) || [])], " › "));
-  put("subject-head", slotNow() ? view.head() : [aside(node.status ? "Not known until the node knows its chain." : "")]);
+  put("subject-head", slotNow() ? view.head() : [aside(node.status ? "Not known until the node knows its chain." : reading())]);
   put("view-cards", slotNow() ? view.cards() : []);
 }
 
@@ -71,36 +83,56 @@ export async function lookAtView() {
   mine.isBusy = true;
   while (mine.isDue && drawMine()) {
     mine.isDue = false;
-    let problem = "";
     try {
       await mine.view.load(drawMine);
       mine.shownAt = Date.now();
+      mine.problem = "";
     } catch (error) {
       if (!(error instanceof Refusal)) console.warn(error);
-      problem = `Not up to date: ${messageOf(error)}.`;
+      mine.problem = messageOf(error);
     }
-    if (drawMine()) say("subject-trouble", problem);
+    drawMine();
   }
   mine.isBusy = false;
 }
 
 export const markOldView = () => byId("view").classList.toggle("stale", isOld(opened?.shownAt ?? 0));
 
+/** @param {Opened} left */
+function keep(left) {
+  const focused = document.activeElement;
+  const section = focused?.closest("#view-cards > section")?.id;
+  // a copy, since the next view may use the element for something else
+  left.left = focused && section ? { focused: /** @type {Element} */ (focused.cloneNode()), section } : undefined;
+  kept.delete(left.name);
+  kept.set(left.name, left);
+  for (const name of [...kept.keys()].slice(0, -KEPT)) kept.delete(name);
+}
+
+/** @param {boolean} isBack @param {boolean} wasOpen whether a view was left */
+function placeFocus(isBack, wasOpen) {
+  if (opened) byId("subject-title").focus({ preventScroll: true });
+  else if (wasOpen) (isBack && opener instanceof HTMLElement ? opener : byId("headline")).focus({ preventScroll: true });
+  if (opened?.left) refocus(document.getElementById(opened.left.section), opened.left.focused);
+}
+
 /** @param {boolean} isBack */
 function open(isBack) {
   const { range: _range, page: _page, ...fields } = Object.fromEntries(here());
   const name = JSON.stringify(fields);
-  if (name === opened?.name) return;
-  const view = viewOf(fields);
-  if (!opened) opener = document.activeElement;
-  opened = view && { view, name, isBusy: false, isDue: false, shownAt: 0 };
+  if (name === opened?.name) return draw();
+  const before = opened;
+  const again = isBack ? kept.get(name) : undefined;
+  if (before) keep(before);
+  else opener = document.activeElement;
+  const view = again?.view ?? viewOf(fields);
+  opened = again ?? (view && { view, name, isBusy: false, isDue: false, shownAt: 0, problem: "" });
   byId("view").hidden = !view;
   document.body.classList.toggle("opened", view !== null);
-  say("subject-trouble", "");
+  say("subject-note", "");
   put("view-cards", []);
   draw();
-  if (view) byId("subject-title").focus({ preventScroll: true });
-  else if (isBack && opener instanceof HTMLElement) opener.focus({ preventScroll: true });
+  placeFocus(isBack, before !== null);
 }
 
 export function startViews() {

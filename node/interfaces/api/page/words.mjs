@@ -1,5 +1,5 @@
 // Numbers, times, slots, peers and validators as people read them. Nothing here touches the page.
-/** @import { Counts, Level, Peer, Slot } from "./types.d.ts" */
+/** @import { Counts, Level, Peer, Slot, Stretch } from "./types.d.ts" */
 
 const format = new Intl.NumberFormat("en");
 
@@ -77,6 +77,9 @@ export const worstFirst = (a, b) => WORST_FIRST.indexOf(a.level) - WORST_FIRST.i
 export const isWeak = ({ level }) => level === "bad" || level === "watch";
 
 // --- Slots
+
+/** @param {Stretch} stretch */
+export const epochWords = ({ from, to }) => (from === to ? `epoch ${from}` : `epochs ${from} to ${to}`);
 
 /** Stands among the reasons for duties that were submitted in vain. */
 export const NO_BLOCK = "reached_no_block";

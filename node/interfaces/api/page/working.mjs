@@ -1,29 +1,19 @@
 // How the recent duties ended, what the chain did with them, and why those failed that did.
-import { link, slotLink } from "./address.mjs";
+import { link } from "./address.mjs";
 import { denial, losesDuties } from "./causes.mjs";
-import { NOT_INCLUDED, WITHOUT_PAYLOAD } from "./duty.mjs";
-import { advice, answer, heading, joined, make, para, put, say, tableRow } from "./elements.mjs";
+import { answer, put, say, tableRow } from "./elements.mjs";
+import { Failures, IN_VAIN } from "./failures.mjs";
 import { epochOf, node, slotNow, timeOf } from "./node.mjs";
 import { roleWords } from "./results.mjs";
-import { RECENT, historyStart, recentSlots, recorded, slotsIn } from "./slots.mjs";
+import { RECENT, historyStart, placeOfOutage, recentSlots, slotsIn } from "./slots.mjs";
 import { percent, withRest } from "./trends.mjs";
-import { NO_BLOCK, NO_PAYLOAD, count, failures, lostIn, moment, plain, plural, sentence, sum } from "./words.mjs";
+import { count, failures, lostIn, moment, plain, plural, sentence, sum } from "./words.mjs";
 /** @import { Finding, Inclusion } from "./types.d.ts" */
 
-/** Of the slots with a failure, those that have a link. */
-const LINKS = 8;
 /** Reasons that have a row. */
 const REASONS = 2;
-/** What became of duties that were submitted in vain. @type {Record<string, typeof NOT_INCLUDED>} */
-const IN_VAIN = { [NO_BLOCK]: NOT_INCLUDED, [NO_PAYLOAD]: WITHOUT_PAYLOAD };
 
-/** @param {ReturnType<typeof failures>[number]} failure */
-export function failureBlock({ reason, count: times, slots }) {
-  const { meaning = "", advice: remedy = "" } = IN_VAIN[reason] ?? recorded.reasons[reason] ?? {};
-  const more = slots.length > LINKS ? [` and ${slots.length - LINKS} more`] : [];
-  const list = make("p", { class: "slots", "data-still": "" }, slots.length === 1 ? "Slot " : "Slots ", ...joined(slots.slice(0, LINKS).map(slotLink), " "), ...more);
-  return make("li", { "data-level": "watch", "data-key": reason }, heading(`${count(times)} × ${plain(reason)}`), para(meaning), advice(remedy), list);
-}
+const recentFailures = new Failures();
 
 /** @param {Inclusion} inclusion */
 function inclusionRow({ role, included, missed, without_payload: empty, unchecked, unconfirmed, validators }) {
@@ -39,7 +29,7 @@ function inclusionRow({ role, included, missed, without_payload: empty, unchecke
 /** An outage must not vanish with the four epochs of the card. */
 function lastLossRow() {
   const last = slotsIn(historyStart(), Infinity).findLast(lostIn);
-  return last ? [tableRow(["Last duty lost", link({ epochs: epochOf(last.slot) }, moment(timeOf(last.slot)))])] : [];
+  return last ? [tableRow(["Last duty lost", link(placeOfOutage({ from: epochOf(last.slot), to: epochOf(last.slot) }), moment(timeOf(last.slot)))])] : [];
 }
 
 export function showWorking() {
@@ -64,7 +54,11 @@ export function showWorking() {
   const judged = node.status?.inclusion ?? [];
   put("inclusion", judged.length ? [tableRow(["Submitted, and judged lately", ""], "none", "th"), ...judged.map(inclusionRow)] : []);
   say("working-summary", ended ? `${stopped ? "the" : "of the"} duties recorded in the last ${RECENT} epochs${stopped ? ":" : ""}` : `no duty ended in the last ${RECENT} epochs`);
-  put("failures", why.map(failureBlock));
+}
+
+export async function lookAtFailures() {
+  const all = recentSlots();
+  await recentFailures.load(all).finally(() => put("failures", recentFailures.blocks(all)));
 }
 
 /** @returns {Finding[]} */

@@ -26,10 +26,10 @@ macro_rules! files {
 
 const FILES: &[(&str, &str, &str)] = files!(
     "accounts" "address" "answers" "banner" "beacon" "blocks" "causes" "chart" "clusters" "committees"
-    "directory" "duty" "elements" "facts" "grid" "latency" "machine" "matching" "node" "page"
-    "participation" "parts" "peers" "proposals" "range" "records" "results" "rewards" "score" "search"
-    "slots" "token" "trends" "upcoming" "validators" "view-duty" "view-epochs" "view-owner" "view-slot"
-    "view-validator" "views" "words" "working"
+    "directory" "duty" "elements" "facts" "failures" "grid" "latency" "machine" "matching" "node" "outage"
+    "page" "participation" "parts" "peers" "proposals" "range" "reading" "records" "results" "rewards" "score"
+    "search" "slots" "token" "trends" "upcoming" "validators" "view-duty" "view-epochs" "view-outage"
+    "view-owner" "view-slot" "view-validator" "views" "words" "working"
 );
 
 /// Whether a path is a file of the page. These are the same at every node, and tell nothing about it.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { denial, faultWords, losesDuties, placeOf, stopsBlocks, stopsWords, verdictOf } from "../causes.mjs";
+import { denial, doubtWords, faultWords, losesDuties, placeOf, stopsBlocks, stopsWords, verdictOf } from "../causes.mjs";
 
 const note = (changes) => ({ is_obstacle: false, urgency: "ticket", stops: "nothing", fault: "nobody", committee: null, ...changes });
 const obstacle = (stops) => note({ is_obstacle: true, urgency: "page", stops });
@@ -26,4 +26,12 @@ test("a cause leads to its section, and words of a later version to nothing", ()
   assert.deepEqual([{ fault: "relay" }, { fault: "not_known", committee: "0x01" }, { fault: "network", committee: "0x01" }].map(note).map(placeOf), ["beacon", "committees", "peers"]);
   const odd = note({ fault: "the_moon", stops: "the_tides" });
   assert.deepEqual([faultWords(odd), stopsWords(odd, []), placeOf(odd)], ["", "", undefined]);
+});
+
+test("every reason for the verdict that it is not known has its own words", () => {
+  const told = (changes) => doubtWords({ committees: { working: 1 }, ...changes }).replace("The node is ready, but ", "");
+  assert.equal(told({ causes: [{ code: "duplicate_check" }] }), "it still looks for a duplicate instance.");
+  const inclusion = [{ role: "attester", unconfirmed: true }, { role: "proposer", unconfirmed: false }];
+  assert.equal(told({ committees: { unknown: 1 }, inclusion }), "1 committee has had too few duties to judge by, and some of its attestations have not been seen in a block yet.");
+  assert.equal(told({ committees: {} }), "it has not judged its committees yet.");
 });

@@ -40,3 +40,10 @@ test("the page says what the registry rests on", () => {
   assert.equal(told("unread")[0].text, "from the checkpoint at block 1,024; 40 % audited");
   assert.deepEqual(["same", "other_state"].map((finding) => told(finding).map(({ level }) => level)), [["good", "none"], ["watch", "good"]]);
 });
+
+test("a fork is counted down from the node's slot, and does not stay ahead while the node is silent", () => {
+  const status = { ...STATUS, genesis_time: 1000, slot_millis: 12_000, next_forks: { ethereum: { name: "gloas", epoch: 10, begins_at: 4840, lacking: [] }, ssv: null } };
+  const told = (since) => facts(status, since).find(({ name }) => name === "Next fork of Ethereum").text.split(",")[0];
+  assert.deepEqual([0, 2600, 2640].map(told), ["Gloas in 44 min", "Gloas in 40 s", "Gloas has begun"]);
+  assert.deepEqual(factFindings(status), []);
+});

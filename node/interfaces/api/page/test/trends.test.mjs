@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardFindings, rewardWords, stretches } from "../trends.mjs";
+import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardFindings, rewardWords, stretches, tokens } from "../trends.mjs";
 
 const sums = (gwei, unknown = 0) => ({ checked: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
 const epoch = (number, of, why = null) => ({ epoch: number, sums: of, unknown_because: why });
@@ -14,6 +14,18 @@ test("an axis ends at a round number that holds every value", () => {
 test("a loss is never rounded away", () => {
   assert.deepEqual([percent(99_999, 100_000), percent(7, 7), percent(0, 7)], ["99.9 %", "100 %", "0 %"]);
   assert.deepEqual([0, 12, 9_400, -9_400, 1_234_567_890].map(eth), ["0 ETH", "<0.000001 ETH", "0.000009 ETH", "-0.000009 ETH", "1.2346 ETH"]);
+});
+
+test("amounts of tokens are exact, or end in dots", () => {
+  const amounts = ["0", "98765430000000000000000", "1999999999999999999", "123456789", "5000000000000000000", "123456789012345678901234567000000"];
+  assert.deepEqual(amounts.map((amount) => tokens(amount, "SSV").slice(0, -4)), ["0", "98,765.43", "1.999999…", "0.0000000001234…", "5", "123,456,789,012,345.678901…"]);
+  assert.equal(eth(-12), ">-0.000001 ETH");
+});
+
+test("a bar that lacks an epoch's records is marked, unless that epoch has just begun", () => {
+  const slots = [7, null, 9, null].map((number) => ({ epoch: number, submitted: number ? 1 : 0, failed: 0 }));
+  assert.equal(dutyColumn({ from: 7, to: 10 }, slots, 10).text, "2 submitted, 0 failed; 1 epoch without records");
+  assert.equal(dutyColumn({ from: 9, to: 10 }, slots.slice(2), 10).isPartial, undefined);
 });
 
 test("a large node is asked only for the epochs that it has in memory", () => {
@@ -33,10 +45,12 @@ test("latency is the median and the slowest of the samples", () => {
   assert.deepEqual(latencyColumn(SEVENTH, []), SEVENTH);
 });
 
-test("rewards are drawn as shares of the ideal, where all of an epoch is known", () => {
+test("rewards are drawn as shares of the ideal, and an epoch that is known in part is marked", () => {
   const values = (earned, ideal, unknown) => rewardColumn(SEVENTH, [epoch(1, sums({ earned, ideal }, unknown))]).values;
   assert.deepEqual([values(75, 100), values(100, 100), values(-50, 100), values(-50, 0)], [[75, 25], [100, 0], [0, 100], [0, 100]]);
-  assert.deepEqual([values(75, 100, 1), rewardColumn(SEVENTH, [epoch(1, null)]).values], [undefined, undefined]);
+  assert.deepEqual([values(75, 100, 1), rewardColumn(SEVENTH, [epoch(1, null)]).values], [[75, 25], undefined]);
+  const parts = (earned) => rewardColumn(SEVENTH, [epoch(1, { ...sums({ earned, ideal: 100 }, 1), checked: 0 })]);
+  assert.deepEqual([parts(75).values, parts(75).isPartial, parts(100).values], [[75, 25], true, undefined]);
   const { values: shares, isPartial } = rewardColumn(SEVENTH, [epoch(1, sums({ earned: 50, ideal: 100 })), epoch(2, null), epoch(3, sums({ earned: 100, ideal: 100 }))]);
   assert.deepEqual([shares, isPartial], [[75, 25], true]);
 });
