@@ -85,6 +85,7 @@ error_codes! {
     stop "wrong_owner_nonce" WrongOwnerNonce "The shares are not for the owner's next nonce."
     stop "wrong_side_of_fork" WrongSideOfFork "Nodes would skip these shares, or have, because of the fork Glamsterdam."
     stop "fork_date_unknown" ForkDateUnknown "No beacon node confirms when the fork Glamsterdam begins."
+    stop "out_of_date" OutOfDate "SSV has changed since this release, or may have, so nodes may skip a registration."
     stop "already_registered" AlreadyRegistered "The owner has registered the validator already."
     stop "not_registered" NotRegistered "The owner has not registered the validator."
     stop "other_owner" OtherOwner "Another owner has registered the validator."

@@ -1,6 +1,6 @@
 //! Checks, before the deposit, that operators will run the validators.
 //!
-//! Four sources add findings to each validator: the contract ([`registration`], [`funding`]), running nodes
+//! Four sources add findings to each validator: the contract ([`registration`], [`funding`]), the operators
 //! ([`operators`]), the beacon chain ([`stakes`]) and the deposit data ([`deposits`]). A validator's answer
 //! is the worst of its findings ([`report`]).
 
@@ -23,15 +23,17 @@ use crate::chain::Proof;
 use crate::chain::history::History;
 use crate::{Result, Selected, Staking, grouped};
 
-/// Options of the readiness check. A check whose node is not given has an unknown result.
+/// Options of the readiness check.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Check {
     /// The runway that each cluster must have; 30 days by default.
     pub days: u32,
-    /// The HTTP API of a node or observer that follows the operators, and so sees who is online.
+    /// The HTTP API of a node or observer that follows the operators, and so sees who is online. Without one,
+    /// they are judged by whether their other validators attest.
     pub observer_api: Option<Url>,
-    /// The HTTP API of each operator's own node, which alone knows whether its shares decrypt.
+    /// The HTTP APIs of operators' own nodes, which alone know whether their shares decrypt. The checks
+    /// `operator_synced` and `operator_share` are made only for these operators.
     pub operator_apis: Vec<(OperatorId, Url)>,
     /// The planned deposits.
     pub deposits: Option<DepositData>,

@@ -104,6 +104,7 @@ impl ChainError {
                 ErrorCode::CheckpointUnusable
             }
             Self::Layout(error) => error.code(),
+            Self::OutOfDate(_) | Self::MaybeOutOfDate { .. } => ErrorCode::OutOfDate,
             Self::UnknownOperator { .. }
             | Self::UnlistedOperator { .. }
             | Self::RemovedOperator { .. }

@@ -1,6 +1,7 @@
 //! The crate's error type.
 
 use alloy_primitives::Address;
+use api_client::ErrorCode;
 use common::files::FileError;
 use common::words::{by_count, plural};
 use keyshares::nonce;
@@ -13,7 +14,8 @@ use crate::chain::{ChainError, Money};
 /// Why an operation failed. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
 /// A [`ChainError::Layout`] can also end a registration between two batches.
 ///
-/// Messages are for people, and name the remedy as the program `capstan` offers it.
+/// Messages are for people, and name the remedy as the program `capstan` offers it. Programs use
+/// [`Error::code`].
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages say what the variants and fields are")]
@@ -26,9 +28,9 @@ pub enum Error {
     Beacon(#[from] BeaconFailure),
     #[error("no beacon node was given")]
     NoBeacon,
-    /// A check could not be made, and was not waived.
+    /// A check could not be made, and was not waived. `cause` tells a missing beacon node from a failing one.
     #[error("{}", .risk.unchecked(.why))]
-    Unchecked { risk: Risk, why: String },
+    Unchecked { risk: Risk, why: String, cause: ErrorCode },
     /// An argument cannot be used.
     #[error("{0}")]
     Argument(String),
@@ -78,6 +80,11 @@ pub enum Error {
          validator request exit`, or pass --allow-ignored"
     )]
     Ignored { validator: PublicKeyBytes, why: String },
+    /// The operators of a move are silent, or not known to run. `cause` tells that from a client that failed.
+    #[error(
+        "new {quorum}. Choose others from `capstan operators --running`, or if you know that they run, pass --trust-operators"
+    )]
+    NoQuorum { quorum: crate::Quorum, cause: ErrorCode },
     /// Validators are or may be live; the message describes the risk.
     #[error("{0}")]
     Live(String),

@@ -30,8 +30,11 @@ mod branches;
 pub mod chain;
 mod check;
 mod clusters;
+#[doc(hidden)]
+pub mod codes;
 mod deposit_data;
 mod error;
+mod judgement;
 mod leave;
 mod live;
 mod moving;
@@ -48,6 +51,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use alloy_primitives::{Address, U256};
+pub use api_client::ErrorCode;
 pub use api_client::checkpoints::{FetchError, Source, Sources, SourcesError};
 pub use chain::beacon::BeaconFailure;
 pub use chain::bulk::{Batch, BatchOutcome, Bulk};
@@ -64,6 +68,7 @@ pub use contracts_abi::Signer;
 pub use crypto::bls::SecretKey;
 pub use crypto::keystore::Password;
 pub use error::{Error, Result};
+pub use judgement::Quorum;
 pub use keyshares::{Item, Keyshares};
 #[doc(hidden)]
 pub use leave::Leaving;
@@ -125,6 +130,13 @@ impl Staking {
     /// [`Error::Beacon`]
     pub async fn with_beacon_node(self, url: &str) -> Result<Self> {
         Ok(self.registry.with_beacon_node(url).await?.into())
+    }
+
+    /// Adds the HTTP API of a node or observer. It tells apart the operators that it hears, whereas the chains
+    /// show only whole committees.
+    #[must_use]
+    pub fn with_observer(self, url: Url) -> Self {
+        self.registry.with_listener(chain::nodes::Listener::Named(url)).into()
     }
 
     /// Computes costs with the stake in these `deposit_data` files.

@@ -8,6 +8,7 @@ mod cost;
 mod duties;
 mod fork;
 mod hold;
+mod quorum;
 mod rehearsal;
 mod silence;
 mod wait;
@@ -17,6 +18,7 @@ use std::fmt;
 
 use alloy_primitives::{Address, U256};
 use keyshares::{Item, Keyshares};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::PublicKeyBytes;
 
@@ -30,8 +32,8 @@ use crate::chain::history::History;
 use crate::chain::{Caller, ChainError, Registry};
 use crate::leave::{Departure, Leaving};
 use crate::{
-    Error, Funding, Register, Result, Selected, Signing, Staking, ValidatorsLeft, ValidatorsRegistered,
-    Wallet, register,
+    Error, Funding, Quorum, Register, Result, Selected, Signing, Staking, ValidatorsLeft,
+    ValidatorsRegistered, Wallet, register,
 };
 
 /// Registration attempts. Even a stranger's deposit between two batches fails one, and the validators are
@@ -61,6 +63,9 @@ pub struct Move {
     /// Go on although the old operators may follow another branch of the chain. If they do, and still run,
     /// the validators get slashed.
     pub trust_removal: bool,
+    /// Go on although the new operators are silent, or not known to run. If no quorum of them does, the
+    /// validators stay offline.
+    pub trust_operators: bool,
 }
 
 impl Move {
@@ -73,12 +78,13 @@ impl Move {
             allow_pending: false,
             allow_unfinalized: false,
             trust_removal: false,
+            trust_operators: false,
         }
     }
 }
 
 /// The progress of a move.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Moved {
     /// What is left to do; `None` if the move is complete.
@@ -89,6 +95,8 @@ pub struct Moved {
     pub registered: Option<ValidatorsRegistered>,
     /// The last estimate of this run; `None` if no validator was left to move.
     pub cost: Option<MoveCost>,
+    /// Whether each new committee has a quorum; empty if no validator was left to move to one.
+    pub quorums: Vec<Quorum>,
 }
 
 impl Moved {
@@ -160,8 +168,8 @@ impl Staking {
     /// owner's, which waits and registers. Repeat until [`Moved::next`] is `None`.
     ///
     /// # Errors
-    /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail, or
-    /// if the fork Glamsterdam may begin before it.
+    /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail, if
+    /// the fork Glamsterdam may begin before it, or with [`Error::NoQuorum`].
     pub async fn move_to(&self, keyshares: &Keyshares, how: Move, signing: Signing) -> Result<Moved> {
         let (all, owner) = (&keyshares.shares, register::check(&self.registry, &keyshares.shares)?);
         let mover = Mover::open(
@@ -219,6 +227,8 @@ impl<'a> Mover<'a> {
                     is_signer: self.sends(),
                 });
             }
+            let items = &keyshares.shares[self.keys.len() - left.len()..];
+            moved.quorums = Box::pin(self.must_have_quorum(items, &history)).await?;
             let own = held.get(&self.account).map_or(&[][..], Vec::as_slice);
             let named: Vec<_> =
                 own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();

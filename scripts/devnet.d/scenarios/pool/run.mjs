@@ -84,6 +84,15 @@ async function choose(pool) {
 }
 
 /** @param {Pool} pool */
+async function claimRunning(pool) {
+  const { layout, report } = pool.net;
+  /** @type {{ operators: { running: string }[] }} */
+  const { operators } = await pool.run(`operators --beacon-url ${layout.beaconUrl}`);
+  const answers = operators.map(({ running }) => running).join();
+  report.check("the chains alone show which operators run", answers === "yes,yes,yes,yes,yes,unknown", answers);
+}
+
+/** @param {Pool} pool */
 async function split(pool) {
   for (const { account, address, indices, committees, keyshares } of pool.owners) {
     writeKeystores(pool.path(`keys-${account}`), indices);
@@ -160,7 +169,8 @@ export async function runPool(net) {
   });
 
   report.section("ready, deposit and top up");
-  await claimReady(pool, "without the operators' own nodes it is unknown", { ready: "unknown", causes: /--operator-api/, asksOperators: false });
+  await claimRunning(pool);
+  await claimReady(pool, "without the node of the operator that has no duties it is unknown", { ready: "unknown", causes: /^operator 6: [^]*--operator-api 6=URL$/, asksOperators: false });
   await claimReady(pool, "with them all are ready", { ready: "yes" });
   await deposit(pool, deposits);
   await net.stopOperator(KILLED, "SIGKILL");

@@ -2,6 +2,7 @@
 
 pub mod args;
 mod clients;
+mod listener;
 pub mod stake_args;
 
 #[cfg(test)]

@@ -10,12 +10,15 @@ use common::address;
 use common::table::{Column, Table, WIDTH, wrap};
 use common::time::iso8601;
 use contracts_abi::view::accounting::DeclaredFee;
+use schemars::JsonSchema;
 use serde::Serialize;
 use staking::chain::nodes::{Activity, Answer};
-use staking::chain::{Amount, Asset, Money, OperatorTerms, Registry};
+use staking::chain::{Amount, Asset, Judgement, Money, OperatorRecord, OperatorTerms, Registry};
 use types::OperatorId;
 
 use crate::chain::args::{ChainArgs, ListenerArgs};
+use crate::chain::stake_args::StakeArgs;
+use crate::exit::usage;
 use crate::output::Output;
 
 /// `capstan operators`
@@ -23,6 +26,9 @@ use crate::output::Output;
 pub struct OperatorsArgs {
     #[command(flatten)]
     chain: ChainArgs,
+    /// HTTP API of a beacon node, to see whether the operators' validators attest
+    #[arg(long, value_name = "URL")]
+    beacon_url: Option<String>,
     #[command(flatten)]
     listener: ListenerArgs,
     /// Sort order
@@ -46,11 +52,14 @@ pub struct OperatorsArgs {
     /// Only operators with capacity for this many more validators
     #[arg(long, value_name = "N", help_heading = "Filters")]
     room: Option<u32>,
-    /// Only operators seen on the network within the last epoch
-    #[arg(long, requires = "api_url", help_heading = "Filters")]
+    /// Only operators whose validators attest, or that the node hears
+    #[arg(long, help_heading = "Filters")]
+    running: bool,
+    /// Only operators that the node heard within the last epoch
+    #[arg(long, help_heading = "Filters")]
     heard: bool,
-    /// Only operators with at least this participation in their recent duties
-    #[arg(long, value_name = "PERCENT", requires = "api_url", help_heading = "Filters", value_parser = clap::value_parser!(u64).range(..=100))]
+    /// Only operators with at least this participation in the duties that the node saw
+    #[arg(long, value_name = "PERCENT", help_heading = "Filters", value_parser = clap::value_parser!(u64).range(..=100))]
     min_participation: Option<u64>,
 }
 
@@ -63,7 +72,7 @@ enum Order {
 }
 
 /// Operators with their fees, limits and recent activity.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct OperatorList {
     asset: Asset,
     validator_limit: u32,
@@ -72,26 +81,28 @@ pub struct OperatorList {
 }
 
 /// A listed operator.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub struct ListedOperator {
     /// Its id.
     pub id: OperatorId,
+    #[schemars(with = "api_client::schema::Address")]
     owner: Address,
     fee: Money,
     fee_per_year: Money,
     declared_fee: Option<FeeIncrease>,
     is_private: bool,
+    #[schemars(with = "Option<api_client::schema::Address>")]
     whitelisting_contract: Option<Address>,
     validators: u32,
     legacy_validators: u32,
     is_removed: bool,
-    /// Activity seen by a node.
+    /// Whether it runs.
     #[serde(flatten)]
-    pub activity: Activity,
+    pub record: OperatorRecord,
 }
 
 /// A higher fee that an operator has declared and can still execute.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct FeeIncrease {
     fee: Money,
     fee_per_year: Money,
@@ -114,14 +125,13 @@ impl FeeIncrease {
 }
 
 impl OperatorList {
-    /// Builds the list, with activity from the listener node.
+    /// Builds the list of these operators, which are judged.
     pub(super) async fn of(
         registry: &Registry,
-        listener: &ListenerArgs,
+        judgement: &Judgement,
         terms: &[OperatorTerms],
     ) -> anyhow::Result<Self> {
-        let ids: Vec<_> = terms.iter().map(|terms| terms.id).collect();
-        let line = |((terms, increase), activity): ((&OperatorTerms, Option<_>), _)| ListedOperator {
+        let line = |(terms, increase): (&OperatorTerms, Option<_>)| ListedOperator {
             id: terms.id,
             owner: terms.owner,
             fee: terms.asset.money(terms.fee),
@@ -132,11 +142,10 @@ impl OperatorList {
             validators: terms.validators,
             legacy_validators: terms.legacy_validators,
             is_removed: terms.is_removed,
-            activity,
+            record: judgement.operator(terms.id),
         };
         let increases = registry.fee_increases(terms).await?;
-        let operators =
-            terms.iter().zip(increases).zip(listener.activity(registry, &ids).await?).map(line).collect();
+        let operators = terms.iter().zip(increases).map(line).collect();
         Ok(Self { asset: registry.asset(), validator_limit: registry.validator_limit().await?, operators })
     }
 
@@ -146,21 +155,40 @@ impl OperatorList {
             (false, true) => "private",
             (false, false) => "public",
         };
-        let Activity { heard, heard_because, participation_percent, .. } = &one.activity;
+        let OperatorRecord {
+            running,
+            committees_attesting: attesting,
+            committees_silent: silent,
+            activity,
+            ..
+        } = &one.record;
+        let Activity { heard, heard_because, participation_percent, .. } = activity;
         vec![
             one.id.to_string(),
             if has_fees { one.fee_per_year.to_string() } else { String::new() },
             access.to_owned(),
             format!("{} of {}", one.validators, self.validator_limit),
-            participation_percent.map_or_else(|| "unknown".to_owned(), |percent| format!("{percent}%")),
-            if *heard == Answer::Unknown { "unknown" } else { heard_because }.to_owned(),
+            running.name().to_owned(),
+            if attesting + silent == 0 {
+                String::new()
+            } else {
+                format!("{attesting} of {}", attesting + silent)
+            },
+            participation_percent.map(|percent| format!("{percent}%")).unwrap_or_default(),
+            if *heard == Answer::Unknown { String::new() } else { heard_because.clone() },
         ]
     }
 
-    /// The distinct reasons why operators' activity is unknown.
+    /// The distinct reasons why it is not known whether operators run.
     fn unknown_because(&self) -> BTreeSet<&str> {
-        let unknown = self.operators.iter().filter(|one| one.activity.heard == Answer::Unknown);
-        unknown.map(|one| one.activity.heard_because.as_str()).collect()
+        let unknown = self.operators.iter().filter(|one| one.record.running == Answer::Unknown);
+        unknown.map(|one| one.record.running_because.as_str()).collect()
+    }
+
+    /// The distinct reasons why a node cannot tell of operators.
+    fn unheard_because(&self) -> BTreeSet<&str> {
+        let activities = self.operators.iter().map(|one| &one.record.activity);
+        activities.filter(|one| one.heard == Answer::Unknown).map(|one| one.heard_because.as_str()).collect()
     }
 }
 
@@ -174,6 +202,8 @@ impl fmt::Display for OperatorList {
             Column::text("fee a year"),
             Column::text("access"),
             Column::number("validators"),
+            Column::text("running"),
+            Column::number("committees attest"),
             Column::number("took part"),
             Column::text("last heard"),
         ];
@@ -192,9 +222,7 @@ impl fmt::Display for OperatorList {
                 )?;
             }
         }
-        self.unknown_because()
-            .iter()
-            .try_for_each(|why| writeln!(f, "{}", wrap(&format!("unknown: {why}"), WIDTH).join("\n")))
+        self.unknown_because().iter().try_for_each(|why| writeln!(f, "{}", wrap(why, WIDTH).join("\n")))
     }
 }
 
@@ -203,22 +231,39 @@ impl fmt::Display for OperatorList {
 /// # Errors
 /// Wrong network or contract; an unknown operator id.
 pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
-    let registry = args.chain.registry(out).await?;
-    let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
-    if args.heard || args.min_participation.is_some() {
-        list.unknown_because().iter().for_each(|why| {
-            out.note(format_args!("warning: operators with unknown participation are omitted: {why}"));
-        });
+    let needs_node = args.heard || args.min_participation.is_some();
+    if needs_node && args.listener.api_url.is_none() && args.chain.configuration()?.is_none() {
+        return Err(usage("--heard and --min-participation need a node: pass --api-url or --config"));
     }
-    list.operators.retain(|ListedOperator { activity, .. }| {
-        (!args.heard || activity.heard == Answer::Yes)
-            && activity.participation_percent >= args.min_participation
+    let sources = StakeArgs::of_beacon(args.beacon_url.as_deref());
+    // With no source at all, an empty list would say that no operator runs.
+    let registry = if args.running && args.listener.api_url.is_none() {
+        sources.open_with_beacon(&args.chain, out).await?
+    } else {
+        sources.open_for_call(&args.chain, out).await?
+    };
+    let registry = args.listener.add_to(registry, &args.chain, out)?;
+    let terms = matching(args, &registry).await?;
+    let judgement = registry.judge_operators(terms.iter().map(|one| one.id)).await;
+    let mut list = OperatorList::of(&registry, &judgement, &terms).await?;
+    for why in list.unknown_because().iter().filter(|_| args.running) {
+        out.note(format_args!("warning: operators are omitted that are {why}"));
+    }
+    for why in list.unheard_because().iter().filter(|_| needs_node) {
+        out.note(format_args!("warning: operators with unknown participation are omitted: {why}"));
+    }
+    list.operators.retain(|ListedOperator { record, .. }| {
+        (!args.running || record.running == Answer::Yes)
+            && (!args.heard || record.activity.heard == Answer::Yes)
+            && record.activity.participation_percent >= args.min_participation
     });
     match args.sort {
         Order::Id => list.operators.sort_by_key(|one| one.id),
         Order::Fee => list.operators.sort_by_key(|one| one.fee.units),
         Order::Validators => list.operators.sort_by_key(|one| Reverse(one.validators)),
-        Order::Participation => list.operators.sort_by_key(|one| Reverse(one.activity.participation_percent)),
+        Order::Participation => {
+            list.operators.sort_by_key(|one| Reverse(one.record.activity.participation_percent))
+        }
     }
     out.result(&list, &list)
 }

@@ -1,11 +1,13 @@
 //! The long help of the commands for stakers and operators' owners, at most 98 columns wide.
 
 pub(crate) const OPERATORS: &str = "\
-Fees, privacy and load come from the contract. Participation data comes from the node or observer
-at --api-url, for the committees that it follows. `capstan operator show` lists a whitelist.
+Fees, privacy and load come from the contract. An operator counts as running if validators that it
+already has attest, as the beacon node shows. A committee attests with one operator dead, which
+only a node that hears them can tell (STAKING.md). `capstan operator show` lists a whitelist.
 
 Example:
   capstan operators --network hoodi --execution-url http://127.0.0.1:8545 \\
+      --beacon-url http://127.0.0.1:5052 --running \\
       --usable-by 0x0123456789abcdef0123456789abcdef01234567 --room 500 --sort fee";
 
 pub(crate) const OPERATOR_SHOW: &str = "\
@@ -57,7 +59,8 @@ pub(crate) const CLUSTER_CHECK: &str = "\
 Costs are for the whole cluster at today's fees. Registry v2 charges by effective balance: give
 --effective-balance or --deposit-data, or 32 ETH are assumed for each new validator. Declared fee
 increases are listed, and are not in the costs. The exit code is 1 if the owner cannot register
-with these operators; silent operators do not change it.
+with these operators, or if too many of them are silent. Operators that are merely not known to
+run do not change it.
 
 Example:
   capstan cluster check --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -151,6 +154,7 @@ the command says `step: waiting`. To change the owner, run the command with each
 After an interruption, or with exit code 3, run the same command again. With --out, start the keys
 elsewhere only after exit code 0. `capstan validator split --moving` makes the new shares.
 To see the cost and send nothing, pass --calldata --max-epochs 0.
+A quorum of the new operators must have validators that attest, or be heard by your node.
 
 Example:
   capstan validator move --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -171,8 +175,9 @@ Example:
 
 pub(crate) const VALIDATOR_READY: &str = "\
 Checks that each validator is registered with shares that nodes accept, that its cluster is funded,
-and that each operator is online, has synced the registry and can use its share. A check that
-cannot be run is reported as unknown, never as passed.
+and that each operator runs, by whether its other validators attest. With --operator-api it also
+checks that the operator has synced the registry and can use its share. A check that cannot be run
+is reported as unknown, never as passed.
 
 Exit codes: 0 all are ready, 1 some are not, 2 command line, 3 something is unknown
 
@@ -180,7 +185,7 @@ Example:
   capstan validator ready --network hoodi --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --deposit-data deposit_data.json \\
       --withdrawal 0x0123456789abcdef0123456789abcdef01234567 \\
-      --api-url http://127.0.0.1:16000 --operator-api 1=https://one.example";
+      --beacon-url http://127.0.0.1:5052";
 
 pub(crate) const VALIDATOR_STATUS: &str = "\
 Shows status, balance and withdrawal address, entries in the beacon chain's queues, and requests

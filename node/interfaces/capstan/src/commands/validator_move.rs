@@ -4,7 +4,7 @@ use clap::Args;
 use keyshares::Keyshares;
 use staking::{Move, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, RunwayArgs, SelectionArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, ListenerArgs, RunwayArgs, SelectionArgs, SendArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -23,6 +23,8 @@ pub struct ValidatorMoveArgs {
     funding: FundingArgs,
     #[command(flatten)]
     stake: StakeArgs,
+    #[command(flatten)]
+    listener: ListenerArgs,
     /// How many epochs to wait for the old signer to stop
     #[arg(long, value_name = "N", default_value_t = 10)]
     max_epochs: u32,
@@ -50,6 +52,10 @@ struct Risks {
     /// the validators will be slashed
     #[arg(long)]
     trust_removal: bool,
+    /// Move validators to operators that are silent or not known to run, such as new ones of your own. If no
+    /// quorum of them runs, the validators stay offline
+    #[arg(long, conflicts_with = "out")]
+    trust_operators: bool,
     #[command(flatten)]
     runway: RunwayArgs,
 }
@@ -74,7 +80,9 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
     (how.trust_removal, how.proposal_epochs) = (args.risks.trust_removal, args.proposal_epochs);
     how.register.allow_short_runway = args.risks.runway.allow_short_runway;
-    let staking = Staking::from(args.stake.open_with_beacon(&args.chain, out).await?);
+    how.trust_operators = args.risks.trust_operators;
+    let registry = args.stake.open_with_beacon(&args.chain, out).await?;
+    let staking = Staking::from(args.listener.add_to(registry, &args.chain, out)?);
     let signing = args.send.signing(&args.chain, out)?;
     let moved = match &target {
         Some(keyshares) => staking.move_to(keyshares, how, signing).await?,

@@ -29,8 +29,8 @@ pub struct ValidatorReadyArgs {
     days: u32,
     #[command(flatten)]
     listener: ListenerArgs,
-    /// HTTP API of an operator's node, the only source for whether its shares decrypt; repeat for each
-    /// operator
+    /// HTTP API of an operator's node, to check also that it is synced and that its shares decrypt; repeat
+    /// for each operator that lets you
     #[arg(long, value_name = "ID=URL", value_parser = operator_api)]
     operator_api: Vec<(OperatorId, Url)>,
     /// File with the API token of that operator's node; repeat for each that demands one
@@ -38,8 +38,8 @@ pub struct ValidatorReadyArgs {
     operator_token_file: Vec<String>,
     #[command(flatten)]
     deposits: DepositArgs,
-    /// HTTP API of a beacon node, to read earlier deposits and effective balances. By default the nodes above
-    /// are queried
+    /// HTTP API of a beacon node, to see whether the operators' validators attest, and to read earlier
+    /// deposits and effective balances
     #[arg(long, value_name = "URL")]
     beacon_url: Option<String>,
     /// Effective balance of each validator in the clusters, in whole ETH, if it will be higher than the other
@@ -120,7 +120,8 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
         deposit_data: Vec::new(),
         effective_balance: args.effective_balance,
     };
-    let report = Staking::from(stake.open(&args.chain, out).await?).check(&named, &check).await?;
+    let registry = args.listener.add_to(stake.open(&args.chain, out).await?, &args.chain, out)?;
+    let report = Staking::from(registry).check(&named, &check).await?;
     out.result(&report, &report)?;
     match report.ready {
         Answer::Yes => Ok(()),

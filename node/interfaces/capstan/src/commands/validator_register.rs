@@ -7,7 +7,7 @@ use keyshares::Keyshares;
 pub use staking::ValidatorsRegistered;
 use staking::{Error, Register, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, RoundsArgs, RunwayArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, ListenerArgs, RoundsArgs, RunwayArgs, SendArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
 
@@ -26,6 +26,9 @@ pub struct ValidatorRegisterArgs {
     /// The effective balance to pay for.
     #[command(flatten)]
     pub stake: StakeArgs,
+    /// The node that hears the operators.
+    #[command(flatten)]
+    pub listener: ListenerArgs,
     /// Safety checks to override.
     #[command(flatten)]
     pub overrides: Overrides,
@@ -81,7 +84,8 @@ pub async fn register_all(args: &ValidatorRegisterArgs, out: Output) -> anyhow::
     (how.trust_logs, how.trust_order) = (args.trust_logs, args.trust_order);
     (how.allow_live, how.ignore_other_owner) = (args.overrides.allow_live, args.overrides.ignore_other_owner);
     how.allow_short_runway = args.overrides.runway.allow_short_runway;
-    let staking = Staking::from(args.stake.open_for_call(&args.chain, out).await?);
+    let registry = args.stake.open_for_call(&args.chain, out).await?;
+    let staking = Staking::from(args.listener.add_to(registry, &args.chain, out)?);
     match staking.register(&file, how, args.send.signing(&args.chain, out)?).await {
         Err(error @ (Error::Keyshares(_) | Error::WrongNonce { .. } | Error::WrongAccount { .. })) => {
             Err(anyhow::Error::new(error).context(format!("keyshares file {}", args.keyshares.display())))

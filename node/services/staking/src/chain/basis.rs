@@ -146,6 +146,25 @@ impl Registry {
         })
     }
 
+    /// Applies every row of the checkpoint, if there is one, to `state`.
+    pub(super) async fn fold_checkpoint<T: Send + 'static>(
+        &self,
+        mut state: T,
+        apply: fn(&mut T, Row),
+    ) -> Result<T, ChainError> {
+        let Some((_, file)) = Box::pin(self.fetch_checkpoint()).await? else { return Ok(state) };
+        let file = Arc::clone(file);
+        let read = move || -> Result<T, CheckpointError> {
+            let mut file = file.lock();
+            file.rewind()?;
+            for row in Reader::new(BufReader::new(&*file))? {
+                apply(&mut state, row?);
+            }
+            Ok(state)
+        };
+        tokio::task::spawn_blocking(read).await.map_err(checkpoint_io_error)?.map_err(checkpoint_io_error)
+    }
+
     /// Finds these owners' removals of these keys in the unpruned logs from block `first` to the checkpoint.
     /// Returns each removal's block and whether its cluster was active, and whether all other removals are
     /// certainly older.

@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use api_client::{COMPOUNDING, QueuedDeposit, Stake, StakedValidator};
+use api_client::{COMPOUNDING, ErrorCode, QueuedDeposit, Stake, StakedValidator};
 use beacon::{
     Balance, BeaconError, BeaconNodes, Expectations, PendingConsolidation, PendingDeposit, PendingWithdrawal,
-    Settings,
+    Settings, Validator,
 };
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use types::rules::{BeaconSpec, Timetable, whole_millis};
 use types::{Epoch, ForkVersion, NetworkRules, PublicKeyBytes, Slot, ValidatorIndex};
 
+use crate::live::LEAST_SEEN;
 use crate::{deposit_data, grouped};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,12 +30,42 @@ const EARLY_SLOTS: u64 = 3;
 
 /// Why the beacon chain's state is not known.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("the beacon node cannot be used: {0}")]
-pub struct BeaconFailure(pub(crate) String);
+#[error("the beacon node cannot be used: {why}")]
+pub struct BeaconFailure {
+    code: ErrorCode,
+    why: String,
+}
+
+impl BeaconFailure {
+    /// A failure that may pass.
+    pub(crate) fn new(why: impl ToString) -> Self {
+        Self::with_code(ErrorCode::BeaconNodeUnavailable, why)
+    }
+
+    pub(crate) fn with_code(code: ErrorCode, why: impl ToString) -> Self {
+        Self { code, why: why.to_string() }
+    }
+
+    /// As [`crate::Error::code`].
+    #[must_use]
+    pub const fn code(&self) -> ErrorCode {
+        self.code
+    }
+}
+
+impl From<beacon::ChainError> for BeaconFailure {
+    fn from(error: beacon::ChainError) -> Self {
+        Self::with_code(ErrorCode::WrongNetwork, error)
+    }
+}
 
 impl From<BeaconError> for BeaconFailure {
     fn from(error: BeaconError) -> Self {
-        Self(error.to_string())
+        if error.is_final() {
+            Self::with_code(ErrorCode::BeaconNodeUnusable, error)
+        } else {
+            Self::new(error)
+        }
     }
 }
 
@@ -104,6 +135,15 @@ pub(crate) struct Liveness {
     pub seen: usize,
 }
 
+/// What an active validator did lately.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Attendance {
+    /// The latest epoch in which it was seen.
+    Attested(Epoch),
+    /// It did not attest in this epoch, and was not seen since.
+    Missed { epoch: Epoch, activation: Epoch },
+}
+
 /// Validators to query.
 struct Sample {
     own: BTreeMap<ValidatorIndex, PublicKeyBytes>,
@@ -115,7 +155,7 @@ impl Sample {
     fn tally(&self, answers: Vec<(ValidatorIndex, bool)>) -> Result<Liveness, BeaconFailure> {
         let (answers, mut live, mut witnesses) = (BTreeMap::from_iter(answers), Vec::new(), 0);
         for index in &self.asked {
-            let left_out = || BeaconFailure(format!("no liveness result for validator {index}"));
+            let left_out = || BeaconFailure::new(format!("no liveness result for validator {index}"));
             match (answers.get(index).ok_or_else(left_out)?, self.own.get(index)) {
                 (true, Some(key)) => live.push(*key),
                 (true, None) => witnesses += 1,
@@ -140,10 +180,12 @@ impl Beacon {
     /// # Errors
     /// It does not answer, is syncing, or is on another chain.
     pub async fn connect(url: &str, network: &NetworkRules) -> Result<Self, BeaconFailure> {
-        let url = common::urls::only(url).map_err(|why| BeaconFailure(why.to_owned()))?;
+        let url = common::urls::only(url)
+            .map_err(|why| BeaconFailure::with_code(ErrorCode::InvalidArgument, why))?;
         let settings = Settings::new(vec![url], Duration::from_millis(network.slot_millis()));
         let nodes = BeaconNodes::start(&settings, Expectations::of(network, None));
-        let beacon = Self::new(nodes.map_err(|error| BeaconFailure(error.to_string()))?);
+        let beacon =
+            Self::new(nodes.map_err(|error| BeaconFailure::with_code(ErrorCode::InvalidArgument, error))?);
         beacon.spec().await?;
         Ok(beacon)
     }
@@ -153,20 +195,18 @@ impl Beacon {
     /// # Errors
     /// No beacon node is in sync with this chain.
     pub async fn spec(&self) -> Result<Arc<BeaconSpec>, BeaconFailure> {
-        let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await.ok().transpose();
-        let spec = spec.map_err(|error| BeaconFailure(error.to_string()))?;
+        let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await.ok().transpose()?;
         let best = self.nodes.status().nodes.into_iter().next();
         match best.and_then(|node| Some(format!("{}: {}", node.name, node.not_ready_because?))) {
-            Some(why) => Err(BeaconFailure(why)),
-            None => spec.ok_or_else(|| BeaconFailure("no response".to_owned())),
+            Some(why) => Err(BeaconFailure::new(why)),
+            None => spec.ok_or_else(|| BeaconFailure::new("no response")),
         }
     }
 
     /// The chain's configuration as it was last read, even if no beacon node is in sync just now.
     pub(crate) async fn known_spec(&self) -> Result<Arc<BeaconSpec>, BeaconFailure> {
         let spec = timeout(CONNECT_TIMEOUT, self.nodes.chain()).await;
-        spec.map_err(|_| BeaconFailure("no response".to_owned()))?
-            .map_err(|error| BeaconFailure(error.to_string()))
+        Ok(spec.map_err(|_| BeaconFailure::new("no response"))??)
     }
 
     /// The beacon nodes.
@@ -221,8 +261,7 @@ impl Beacon {
             }
             stakes
         };
-        let mut stakes =
-            tokio::task::spawn_blocking(verify).await.map_err(|error| BeaconFailure(error.to_string()))?;
+        let mut stakes = tokio::task::spawn_blocking(verify).await.map_err(BeaconFailure::new)?;
         let mut by_index: BTreeMap<_, _> =
             stakes.values_mut().filter_map(|stake| Some((stake.validator.as_ref()?.index, stake))).collect();
         let compounds =
@@ -308,7 +347,7 @@ impl Beacon {
             Instant::now() + Duration::from_secs(spec.seconds_per_slot.saturating_mul(CATCH_UP_SLOTS));
         while self.nodes.status().nodes.first().and_then(|node| node.head_slot) < Some(needed) {
             if Instant::now() >= until {
-                return Err(BeaconFailure(format!(
+                return Err(BeaconFailure::new(format!(
                     "its head is behind the execution client: no block at slot {needed} or later"
                 )));
             }
@@ -389,6 +428,74 @@ impl Beacon {
         sample.tally(answers).map(Some)
     }
 
+    /// Returns what these validators did lately. Those without duties are left out, and so are those that
+    /// the beacon node cannot tell of, for the reason that is returned too.
+    ///
+    /// A sighting always counts. Silence counts if the beacon node saw most other validators; otherwise the
+    /// blocks tell, of an epoch earlier.
+    pub(crate) async fn attendance(
+        &self,
+        keys: &[PublicKeyBytes],
+        network: &NetworkRules,
+    ) -> Result<(BTreeMap<PublicKeyBytes, Attendance>, Option<BeaconFailure>), BeaconFailure> {
+        self.spec().await?;
+        let mut active = self.nodes.validators(keys).await?;
+        let now = self.epoch(network);
+        let previous = Epoch(now.get().saturating_sub(1));
+        active.retain(|one| one.attests_in(now) && now < one.exit_epoch);
+        let mut found = BTreeMap::new();
+        let Some(sample) = self.beside_others(&active, previous).await? else { return Ok((found, None)) };
+        let lately = self.liveness_of(&sample, previous).await;
+        // Prysm rejects an epoch before its first block.
+        let current = self.liveness_of(&sample, now).await;
+        for (epoch, liveness) in [(previous, &lately), (now, &current)] {
+            let live = liveness.iter().flat_map(|liveness| &liveness.live);
+            found.extend(live.map(|key| (*key, Attendance::Attested(epoch))));
+        }
+        active.retain(|one| !found.contains_key(&one.public_key));
+        if lately.as_ref().is_ok_and(|lately| lately.seen >= LEAST_SEEN) {
+            let missed = |activation| Attendance::Missed { epoch: previous, activation };
+            found.extend(active.iter().map(|one| (one.public_key, missed(one.activation_epoch))));
+            return Ok((found, None));
+        }
+        match (self.attendance_in_blocks(&active, now).await, lately) {
+            (Ok(older), _) => found.extend(older),
+            (Err(rewards), Ok(_)) => {
+                let why = format!("it sees few validators attest, and tells no rewards ({})", rewards.why);
+                return Ok((found, Some(BeaconFailure { why, ..rewards })));
+            }
+            (Err(_), Err(liveness)) => return Err(liveness),
+        }
+        Ok((found, None))
+    }
+
+    async fn liveness_of(&self, sample: &Sample, epoch: Epoch) -> Result<Liveness, BeaconFailure> {
+        sample.tally(self.nodes.liveness_of_sample(epoch, &sample.asked).await?)
+    }
+
+    /// Attendance two epochs before `now`.
+    async fn attendance_in_blocks(
+        &self,
+        validators: &[Validator],
+        now: Epoch,
+    ) -> Result<Vec<(PublicKeyBytes, Attendance)>, BeaconFailure> {
+        let Some(epoch) = now.get().checked_sub(2).map(Epoch) else { return Ok(Vec::new()) };
+        // One that was not active has no penalty, and so would seem to have attested.
+        let on_duty = validators.iter().filter(|one| one.activation_epoch <= epoch);
+        let on_duty: BTreeMap<_, _> = on_duty.map(|one| (one.index, one)).collect();
+        // An empty list asks for every validator of the chain.
+        if on_duty.is_empty() {
+            return Ok(Vec::new());
+        }
+        let answers = self.nodes.attested(epoch, &Vec::from_iter(on_duty.keys().copied())).await?;
+        let attendance = |(index, has_attested): (ValidatorIndex, bool)| {
+            let one = on_duty.get(&index)?;
+            let missed = Attendance::Missed { epoch, activation: one.activation_epoch };
+            Some((one.public_key, if has_attested { Attendance::Attested(epoch) } else { missed }))
+        };
+        Ok(answers.into_iter().filter_map(attendance).collect())
+    }
+
     /// Returns the keys that were not activated before epoch `now`.
     pub(crate) async fn not_yet_active(
         &self,
@@ -422,12 +529,17 @@ impl Beacon {
         self.spec().await?;
         let mut own = self.nodes.validators(keys).await?;
         own.retain(|one| one.activation_epoch <= last && first < one.exit_epoch);
+        self.beside_others(&own, first).await
+    }
+
+    /// These validators (`None` if there is none), plus others that attest in `epoch`.
+    async fn beside_others(&self, own: &[Validator], epoch: Epoch) -> Result<Option<Sample>, BeaconFailure> {
         let own: BTreeMap<_, _> = own.iter().map(|one| (one.index, one.public_key)).collect();
         let Some(highest) = own.keys().last() else { return Ok(None) };
         let spread: BTreeSet<_> =
             (0..SAMPLE_SIZE).flat_map(|n| [n, highest.get() / SAMPLE_SIZE * n]).collect();
         let others = self.nodes.balances(&Vec::from_iter(spread)).await?.into_iter().map(|one| one.validator);
-        let others = others.filter(|one| one.attests_in(first) && !own.contains_key(&one.index));
+        let others = others.filter(|one| one.attests_in(epoch) && !own.contains_key(&one.index));
         let asked = own.keys().copied().chain(others.map(|one| one.index)).collect();
         Ok(Some(Sample { own, asked }))
     }
@@ -448,7 +560,7 @@ fn to_staked_validator(
 ) -> StakedValidator {
     StakedValidator {
         index: validator.index.get(),
-        status: validator.status.name().to_owned(),
+        status: validator.status.into(),
         withdrawal_credentials: *withdrawal_credentials,
         effective_balance: *effective,
         balance: *actual,

@@ -55,7 +55,7 @@ impl KnownOperators {
         }
     }
 
-    fn accept(&mut self, id: u64, key: &[u8]) {
+    pub fn accept(&mut self, id: u64, key: &[u8]) {
         let key = Arc::<[u8]>::from(key);
         self.keys.insert(Arc::clone(&key));
         self.by_id.insert(id, Standing::Accepted(key));
@@ -63,6 +63,11 @@ impl KnownOperators {
 
     pub fn is_accepted(&self, id: u64) -> bool {
         matches!(self.by_id.get(&id), Some(Standing::Accepted(_)))
+    }
+
+    /// Whether it was removed, or nodes ignore it.
+    pub fn is_gone(&self, id: OperatorId) -> bool {
+        self.has(id) && !self.is_accepted(id.get())
     }
 
     pub fn has(&self, id: OperatorId) -> bool {

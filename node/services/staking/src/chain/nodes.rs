@@ -5,13 +5,15 @@ use std::collections::BTreeMap;
 pub use api_client::parse_url;
 use api_client::{Client, Operator, Operators, Stake, Stakes, Status, Validator, Validators};
 use common::words::{by_count, listed};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 use url::Url;
 
 use super::registry::Registry;
 
-const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
+/// The most that is read of a node's answer.
+pub const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
 /// Keys or ids in one request: the URL stays below the 8 KiB that proxies take.
 const NAMES_AT_ONCE: usize = 64;
 /// A node's request times out after some seconds while it keeps reading a long deposit queue.
@@ -20,7 +22,7 @@ const NOT_FOLLOWED: &str = "no duties in the committees that the node follows: a
                             `capstan run --observe-operator ID`";
 
 /// The result of a check, ordered from best (`Yes`) to worst (`No`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Answer {
     /// Checked, and true.
@@ -46,8 +48,17 @@ impl Answer {
 /// API client of an SSV node on this network. Errors are text for a report.
 pub struct Node(Client);
 
+/// The node that is asked which operators it hears.
+#[derive(Debug, Clone)]
+pub enum Listener {
+    /// The user named it.
+    Named(Url),
+    /// That of the configuration, which need not be running.
+    Configured(Client),
+}
+
 /// An operator's network activity.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Activity {
     /// Whether it was online in the last epoch.
     pub heard: Answer,
@@ -108,9 +119,7 @@ impl Node {
     pub(crate) async fn open(url: &Url, registry: &Registry) -> Result<(Self, Status), String> {
         let node = Self(Client::new(url.clone(), MAX_ANSWER_BYTES).map_err(|error| error.to_string())?);
         let status: Status = node.ask("status").await?;
-        if status.network != registry.rules.name {
-            return Err(format!("the node is on network {:?}, not {}", status.network, registry.rules.name));
-        }
+        must_share_network(&status, registry)?;
         Ok((node, status))
     }
 
@@ -149,31 +158,60 @@ impl Node {
         Ok(found)
     }
 
+    async fn activity(
+        &self,
+        name: &str,
+        status: &Status,
+        registry: &Registry,
+        ids: &[OperatorId],
+    ) -> Result<Vec<Activity>, String> {
+        must_share_network(status, registry)?;
+        if status.peers.connected == 0 {
+            return Err(format!("{name} has no peers, so it cannot see any operator"));
+        }
+        let mut found = Vec::with_capacity(ids.len());
+        for ids in ids.chunks(NAMES_AT_ONCE) {
+            let page: Operators = self.ask(&format!("operators?ids={}", listed(ids))).await?;
+            found.extend(ids.iter().map(|id| Activity::of(&page, *id)));
+        }
+        Ok(found)
+    }
+
     async fn ask<T: serde::de::DeserializeOwned>(&self, path: &str) -> Result<T, String> {
         self.0.get(&format!("/v1/{path}")).await.map_err(|error| error.to_string())
     }
 }
 
-/// Returns each operator's activity, in order, as seen by the node at `url`. If the request fails, all are
-/// unknown, with the reason.
-pub async fn activity(url: Option<&Url>, registry: &Registry, ids: &[OperatorId]) -> Vec<Activity> {
-    try_activity(url, registry, ids).await.unwrap_or_else(|why| vec![Activity::unknown(&why); ids.len()])
+fn must_share_network(status: &Status, registry: &Registry) -> Result<(), String> {
+    if status.network == registry.rules.name {
+        return Ok(());
+    }
+    Err(format!("the node is on network {:?}, not {}", status.network, registry.rules.name))
 }
 
-/// As [`activity`], but fails if the node cannot be asked.
-pub(crate) async fn try_activity(
-    url: Option<&Url>,
-    registry: &Registry,
-    ids: &[OperatorId],
-) -> Result<Vec<Activity>, String> {
-    let (node, status) = Node::open(url.ok_or("no node or observer given with --api-url")?, registry).await?;
-    if status.peers.connected == 0 {
-        return Err("the node at --api-url has no peers, so it cannot see any operator".to_owned());
+impl Listener {
+    /// Returns each operator's activity, in order. Warns of a failure, unless the configured node is just not
+    /// running.
+    pub(crate) async fn activity(
+        &self,
+        registry: &Registry,
+        ids: &[OperatorId],
+    ) -> Result<Vec<Activity>, String> {
+        let (name, client) = match self {
+            Self::Named(url) => ("the node at --api-url", Client::new(url.clone(), MAX_ANSWER_BYTES)),
+            Self::Configured(client) => ("the configured node", Ok(client.clone())),
+        };
+        let node = Node(client.map_err(|error| error.to_string())?);
+        let found = match node.0.get("/v1/status").await {
+            Ok(status) => node.activity(name, &status, registry, ids).await,
+            Err(error @ api_client::Error::Unreachable { .. })
+                if matches!(self, Self::Configured(_)) && !error.is_about_access() =>
+            {
+                return Err(format!("{name} is not running"));
+            }
+            Err(error) => Err(error.to_string()),
+        };
+        found
+            .inspect_err(|why| registry.out.warn(format_args!("judging the operators without a node: {why}")))
     }
-    let mut found = Vec::with_capacity(ids.len());
-    for ids in ids.chunks(NAMES_AT_ONCE) {
-        let page: Operators = node.ask(&format!("operators?ids={}", listed(ids))).await?;
-        found.extend(ids.iter().map(|id| Activity::of(&page, *id)));
-    }
-    Ok(found)
 }

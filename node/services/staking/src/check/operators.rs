@@ -1,4 +1,4 @@
-//! Checks with running nodes that each operator is online, synced, and able to use its shares.
+//! Checks that each operator runs and, if its own node can be asked, that it is synced and can use its shares.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,13 @@ use common::words::plural;
 use futures::future::join_all;
 use health::Code;
 use health::committee::State;
+use types::status::ValidatorCondition;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::Check;
 use super::report::{Candidate, Verdict};
-use crate::chain::Registry;
-use crate::chain::nodes::{Activity, Answer, Node, try_activity};
+use crate::chain::nodes::{Answer, Listener, Node};
+use crate::chain::{Judgement, OperatorRecord, Registry};
 
 /// Blocks that a node may lag beyond the follow distance: it polls, and its execution client is not ours.
 const LAG_BLOCKS: u64 = 8;
@@ -31,29 +32,34 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
             places.entry(*id).or_default().push(place);
         }
     }
-    let ids: Vec<_> = keys.keys().copied().collect();
+    let named_node = args.observer_api.clone().map(Listener::Named);
+    let node = named_node.as_ref().or(registry.listener.as_ref());
+    let judgement = registry.judge_with(node, keys.keys().copied().collect()).await;
+    let has_observer_failed = matches!(node, Some(Listener::Named(_))) && !judgement.has_node();
     let readable = registry.block_number().await?.saturating_sub(registry.rules.follow_distance);
     let own_nodes = join_all(keys.iter().map(|(id, keys)| ask_operator(registry, args, *id, keys))).await;
-    let activities = try_activity(args.observer_api.as_ref(), registry, &ids).await;
-    let has_observer_failed = args.observer_api.is_some() && activities.is_err();
-    let activities = activities.unwrap_or_else(|error| vec![Activity::unknown(&error); ids.len()]);
-    for (((id, places), own), activity) in places.into_iter().zip(own_nodes).zip(activities) {
+    for ((id, places), own) in places.into_iter().zip(own_nodes) {
         let named = |(answer, words): Verdict| (answer, format!("operator {id}: {words}"));
-        let heard =
-            named(judge_heard(activity, own.as_ref().ok().map(|(status, _)| status), has_observer_failed));
+        let status = own.iter().flatten().map(|(status, _)| status).next();
+        let mut running = named(judge_running(judgement.operator(id), status, has_observer_failed));
+        if running.0 == Answer::Unknown && own.is_none() {
+            running.1 = format!("{}; its own node can tell, with --operator-api {id}=URL", running.1);
+        }
         for place in places {
             let one = &mut validators[place];
+            one.record("operator_heard", running.clone());
             let (at_head, share) = match &own {
-                Ok((status, known)) => {
+                Some(Ok((status, known))) => {
                     (judge_synced(status, known.get(&one.public_key), readable), judge_share(one, known))
                 }
-                Err(error) => ((Answer::Unknown, error.clone()), (Answer::Unknown, error.clone())),
+                Some(Err(error)) => ((Answer::Unknown, error.clone()), (Answer::Unknown, error.clone())),
+                None => continue,
             };
-            one.record("operator_heard", heard.clone());
             one.record("operator_synced", named(at_head));
             one.record("operator_share", named(share));
         }
     }
+    record_quorums(&judgement, validators);
     let observer = ask_observer(registry, args, validators).await;
     for one in validators {
         one.deposit_doubt = match &observer {
@@ -64,14 +70,30 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
     Ok(())
 }
 
+/// Adds what is known of each committee as a whole. If that is nothing, its operators' findings say why.
+fn record_quorums(judgement: &Judgement, validators: &mut [Candidate]) {
+    let registered = validators.iter_mut().filter(|one| !one.operators.is_empty());
+    for (committee, members) in crate::grouped(registered, |one| one.operators.clone()) {
+        let quorum = judgement.quorum(&committee);
+        if quorum.answer != Answer::Unknown {
+            let verdict = (quorum.answer, quorum.to_string());
+            members.into_iter().for_each(|one| one.record("operator_heard", verdict.clone()));
+        }
+    }
+}
+
+/// `None` if the operator's node is not given.
 async fn ask_operator(
     registry: &Registry,
     args: &Check,
     id: OperatorId,
     keys: &[PublicKeyBytes],
-) -> Result<(Status, KnownValidators), String> {
-    let (node, status) = open(registry, args, id).await?;
-    Ok((status, node.validators(keys).await?))
+) -> Option<Result<(Status, KnownValidators), String>> {
+    args.operator_apis.iter().find(|(of, _)| *of == id)?;
+    Some(match open(registry, args, id).await {
+        Ok((node, status)) => node.validators(keys).await.map(|known| (status, known)),
+        Err(error) => Err(error),
+    })
 }
 
 /// Connects to its node.
@@ -113,20 +135,20 @@ fn is_absent(one: &Candidate, observer: &KnownValidators) -> bool {
     observer.get(&one.public_key).map_or(has_quorum, |known| known.on_beacon_chain == Some(false))
 }
 
-/// Judges whether an operator is online. One without duties sends no messages, so its node's peer count is
-/// used, but never against the observer's result or if the observer failed.
-fn judge_heard(activity: Activity, own: Option<&Status>, has_observer_failed: bool) -> Verdict {
-    let is_idle = |status: &&Status| status.validators.by_state.get("ready").is_none_or(|count| *count == 0);
-    match own
-        .filter(is_idle)
-        .filter(|_| activity.heard == Answer::Unknown)
-        .map(|status| status.peers.connected)
-    {
+/// Judges whether an operator runs. One without duties leaves no trace, so its node's peer count is used, but
+/// never against other evidence or if the observer failed.
+fn judge_running(record: OperatorRecord, own: Option<&Status>, has_observer_failed: bool) -> Verdict {
+    let is_idle = |status: &&Status| status.validators.count(ValidatorCondition::Ready) == 0;
+    let unknown = own.filter(|_| record.running == Answer::Unknown);
+    match unknown.filter(is_idle).map(|status| status.peers.connected) {
         Some(0) => (Answer::No, "its node has no peers".to_owned()),
         Some(peers) if !has_observer_failed => {
             (Answer::Yes, format!("no duties yet; its node is reachable and has {}", plural(peers, "peer")))
         }
-        _ => (activity.heard, activity.heard_because),
+        _ if record.running == Answer::Unknown => {
+            (Answer::Unknown, format!("{}; {}", record.activity.heard_because, record.running_because))
+        }
+        _ => (record.running, record.running_because),
     }
 }
 
@@ -134,15 +156,15 @@ fn judge_heard(activity: Activity, own: Option<&Status>, has_observer_failed: bo
 /// committees are ignored.
 fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
     let is_of_the_node = |(place, _): &(usize, &String)| {
-        status.not_ready_codes.get(*place).is_none_or(|code| code != Code::NoCommitteeWorks.name())
+        status.not_ready_codes.get(*place).is_none_or(|code| *code != Code::NoCommitteeWorks)
     };
     let of_the_node = status.not_ready_because.iter().enumerate().filter(is_of_the_node);
     let mut why: Vec<_> = of_the_node.map(|(_, sentence)| sentence.clone()).collect();
     if !status.ready && status.not_ready_because.is_empty() {
         why.push("it gives no reason".to_owned());
     }
-    if let Some(state) = validator.and_then(|validator| validator.committee_state.as_deref()) {
-        let is_failing = State::parse(state).is_some_and(State::is_failing);
+    if let Some(state) = validator.and_then(|validator| validator.committee_state.as_ref()) {
+        let is_failing = state.known().is_some_and(State::is_failing);
         why.extend(is_failing.then(|| format!("this validator's committee does no duties there ({state})")));
     }
     why
@@ -150,8 +172,8 @@ fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
 
 fn judge_synced(status: &Status, validator: Option<&Validator>, readable: u64) -> Verdict {
     let why = obstacles(status, validator);
-    let state = validator.and_then(|validator| validator.committee_state.as_deref());
-    let is_unjudged = state.is_some_and(|state| State::parse(state).is_none_or(|it| it == State::Unknown));
+    let state = validator.and_then(|validator| validator.committee_state.as_ref());
+    let is_unjudged = state.is_some_and(|state| state.known().is_none_or(|it| it == State::Unknown));
     match status.registry.block {
         None => (Answer::No, "its node has not synced the registry yet".to_owned()),
         Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
@@ -173,12 +195,16 @@ fn judge_share(one: &mut Candidate, known: &KnownValidators) -> Verdict {
     };
     one.index = one.index.or(*index);
     one.absent_at = one.absent_at.saturating_add((*on_beacon_chain == Some(false)).into());
-    match state.as_str() {
-        "ready" | "not_yet_active" if owner.as_ref().and_then(|owner| owner.parse().ok()) != one.owner => {
+    match state.known() {
+        Some(ValidatorCondition::Ready | ValidatorCondition::NotYetActive)
+            if owner.as_ref().and_then(|owner| owner.parse().ok()) != one.owner =>
+        {
             let owner = owner.as_deref().unwrap_or("another owner");
             (Answer::No, format!("its node runs this validator for {owner}, who registered it first"))
         }
-        "ready" | "not_yet_active" => (Answer::Yes, "its share can sign".to_owned()),
+        Some(ValidatorCondition::Ready | ValidatorCondition::NotYetActive) => {
+            (Answer::Yes, "its share can sign".to_owned())
+        }
         _ => (Answer::No, format!("{state}: {because}")),
     }
 }
@@ -188,7 +214,7 @@ mod tests {
     use super::*;
 
     fn answer(status: &Status, state: &str) -> Answer {
-        let committee_state = Some(state.to_owned());
+        let committee_state = Some(state.into());
         let mut status = status.clone();
         status.registry.block = Some(5);
         judge_synced(&status, Some(&Validator { committee_state, ..Validator::default() }), 5).0
@@ -197,7 +223,7 @@ mod tests {
     fn unready(because: &[&str], codes: &[Code]) -> Status {
         Status {
             not_ready_because: because.iter().map(ToString::to_string).collect(),
-            not_ready_codes: codes.iter().map(ToString::to_string).collect(),
+            not_ready_codes: codes.iter().copied().map(Into::into).collect(),
             ..Status::default()
         }
     }

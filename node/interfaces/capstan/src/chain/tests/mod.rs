@@ -162,6 +162,7 @@ impl World {
 
     fn register_args(&self, file: &str) -> ValidatorRegisterArgs {
         ValidatorRegisterArgs {
+            listener: super::args::ListenerArgs::default(),
             chain: self.chain(),
             keyshares: self.path(file),
             funding: FundingArgs::default(),

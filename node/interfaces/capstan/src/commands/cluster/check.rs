@@ -5,8 +5,11 @@ use std::fmt;
 use alloy_primitives::Address;
 use clap::Args;
 use common::address;
-use common::words::{by_count, listed, plural};
+use common::table::{WIDTH, wrap};
+use common::words::plural;
+use schemars::JsonSchema;
 use serde::Serialize;
+use staking::Quorum;
 use staking::chain::history::History;
 use staking::chain::nodes::Answer;
 use staking::chain::{Added, Money, Quote};
@@ -17,6 +20,9 @@ use crate::chain::stake_args::StakeArgs;
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
+
+/// The width of the labels.
+const INDENT: &str = "                  ";
 
 #[derive(Debug, Args)]
 pub struct CheckArgs {
@@ -40,10 +46,14 @@ pub struct CheckArgs {
     stake: StakeArgs,
 }
 
-#[derive(Serialize)]
-struct CheckResult {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CheckResult {
+    /// The contract takes the validators, and the committee is not known to be dead.
     usable: bool,
     obstacles: Vec<String>,
+    /// Whether enough of the operators run.
+    quorum: Quorum,
+    /// The operators that do not run.
     silent: Vec<OperatorId>,
     /// Validator count, including the new ones.
     validators: u32,
@@ -61,16 +71,15 @@ struct CheckResult {
 impl fmt::Display for CheckResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.list)?;
-        writeln!(f, "usable            {}", if self.usable { "yes" } else { "NO" })?;
-        self.obstacles.iter().try_for_each(|why| writeln!(f, "                  {why}"))?;
-        if !self.silent.is_empty() {
-            writeln!(
-                f,
-                "silent            {} {}",
-                by_count(self.silent.len(), "operator", "operators"),
-                listed(&self.silent)
-            )?;
-        }
+        let usable = match (self.usable, self.quorum.answer) {
+            (false, _) => "NO",
+            (true, Answer::Yes) => "yes",
+            (true, _) => "by the contract only",
+        };
+        writeln!(f, "usable            {usable}")?;
+        self.obstacles.iter().try_for_each(|why| writeln!(f, "{INDENT}{why}"))?;
+        let because = wrap(&self.quorum.because, WIDTH - INDENT.len());
+        writeln!(f, "operators         {}", because.join(&format!("\n{INDENT}")))?;
         writeln!(f, "network fee       {} a year for each validator of 32 ETH", self.network_fee_per_year)?;
         writeln!(
             f,
@@ -87,6 +96,7 @@ impl fmt::Display for CheckResult {
 pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let registry = args.stake.open(&args.chain, out).await?;
+    let registry = args.listener.add_to(registry, &args.chain, out)?;
     let terms = registry.terms_of(&ids).await?;
     let history = History::read_for_costs(&registry, args.owner, &ids, Some(&ids)).await?;
     let cluster = history.cluster(&ids);
@@ -111,15 +121,19 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     for one in terms.iter().filter(|one| !one.is_removed) {
         obstacles.extend(history.operators(&registry, &[one.id]).await.err().map(|error| error.to_string()));
     }
-    let list = OperatorList::of(&registry, &args.listener, &terms).await?;
+    let judgement = registry.judge_operators(ids.clone()).await;
+    let quorum = judgement.quorum(&ids);
+    obstacles.extend((quorum.answer == Answer::No).then(|| "too few of the operators run".to_owned()));
+    let list = OperatorList::of(&registry, &judgement, &terms).await?;
     let money = |units| funds.asset.money(units);
     let checked = CheckResult {
         usable: obstacles.is_empty(),
         obstacles,
+        quorum,
         silent: list
             .operators
             .iter()
-            .filter(|one| one.activity.heard == Answer::No)
+            .filter(|one| one.record.running == Answer::No)
             .map(|one| one.id)
             .collect(),
         validators: cluster.cluster.validator_count.saturating_add(count),

@@ -86,8 +86,10 @@ impl World {
         Keyshares::new(vec![item], 0).write(&self.chain.place.path(file)).unwrap();
     }
 
+    /// The operators here have no other validators. Their part in a move is tested in `operators`.
     fn with(&self, words: &str) -> String {
-        format!("validator {words} --beacon-url {}", self.beacon.url())
+        let waiver = if words.starts_with("move --keyshares") { "--trust-operators" } else { "" };
+        format!("validator {words} {waiver} --beacon-url {}", self.beacon.url())
     }
 
     /// A move that takes one look, and is not complete for this reason.

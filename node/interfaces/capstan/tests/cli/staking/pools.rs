@@ -19,7 +19,10 @@ fn with_two_clusters() -> Chain {
 impl Chain {
     /// Writes the file that `init` would, with these further settings.
     pub(super) fn configure(&self, client: &str, more: &str) {
-        let text = format!("network.file = 'network.toml'\nexecution.urls = ['{client}']\n{more}");
+        // Commands ask the configured node, which must not be whatever listens at the default port.
+        let silent = nowhere().rsplit(':').next().unwrap();
+        let api = if more.contains("api.port") { String::new() } else { format!("api.port = {silent}\n") };
+        let text = format!("network.file = 'network.toml'\nexecution.urls = ['{client}']\n{api}{more}");
         self.place.write("capstan.toml", &text, 0o600);
     }
 

@@ -98,10 +98,10 @@ fn deposit_data_must_fit_the_validators_the_chain_and_the_withdrawal_address() {
 }
 
 /// The answers of a healthy node, by route.
-fn node(id: u64, block: u64) -> Value {
+pub(super) fn node(id: u64, block: u64) -> Value {
     let mut status = api::Status { network: "local".to_owned(), ready: true, ..api::Status::default() };
     (status.operator.id, status.registry.block, status.peers.connected) = (Some(id), Some(block), 3);
-    status.validators.by_state.insert("ready".to_owned(), 1);
+    status.validators.by_state.insert("ready".into(), 1);
     let operators = FOUR.map(|id| api::Operator {
         id: id.try_into().unwrap(),
         last_heard_slot: Some(92),
@@ -111,7 +111,7 @@ fn node(id: u64, block: u64) -> Value {
     });
     let (public_key, owner) = (secret(0).public_key().to_bytes().to_string(), Some(format!("{OWNER:#x}")));
     let validator =
-        api::Validator { public_key, owner, state: "not_yet_active".to_owned(), ..Default::default() };
+        api::Validator { public_key, owner, state: "not_yet_active".into(), ..Default::default() };
     json!({
         "status": status,
         "operators": { "slot": 100, "slots_per_epoch": 8, "operators": operators },
