@@ -9,6 +9,8 @@ use health::committee::State;
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::status::PriorityTier;
 
 pub use self::condition::ClusterCondition;
 use crate::committees::Committee;
@@ -48,21 +50,18 @@ pub struct Cluster {
     /// The committee id, 0x-hex.
     pub committee_id: String,
     /// Whether somebody has to look at the cluster.
-    #[serde(default)]
     pub condition: ClusterCondition,
     /// What is the matter, for people. The wording may change.
-    #[serde(default)]
     pub problems: Vec<String>,
     /// The number of validators.
     pub validators: usize,
     /// How many of them are behind the cause `duties_not_included`.
-    #[serde(default)]
     pub not_included: usize,
     /// Whether the cluster is liquidated.
     pub liquidated: bool,
     /// The order in which the node serves the cluster: `established`, `unproven` (new or failing) or `last`
     /// (`operator.serve_last`); null at an observer.
-    pub rank: Option<String>,
+    pub rank: Option<Open<PriorityTier>>,
     /// The cluster's currency, `ETH` or `SSV`; null while its funds are unknown.
     pub asset: Option<String>,
     /// The balance at `block`.
@@ -101,7 +100,7 @@ impl Cluster {
     /// lists put them last.
     #[must_use]
     pub fn is_behind(&self) -> bool {
-        self.rank.as_ref().is_some_and(|rank| rank != "established")
+        self.rank.as_ref().is_some_and(|rank| *rank != PriorityTier::Established)
     }
 
     /// The effective balance that the oracles have still to report, in ETH.

@@ -8,7 +8,8 @@ use health::committee::{self as judged, State};
 use journal::{DutyRecord, Outcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
+use types::failure::FailureReason;
+use types::{CommitteeId, Open, OperatorId, Slot, Thresholds, ValidatorIndex};
 
 pub(crate) use self::metrics::register;
 
@@ -33,7 +34,7 @@ pub struct Committee {
     pub committee_id: String,
     /// `working`, `needs_everyone`, `no_quorum`, `never_decides`, `not_heard` (this node may be the deaf
     /// one), `unknown` (too few duties so far) or `idle` (no active validator).
-    pub state: String,
+    pub state: Open<State>,
     /// The state in a few words.
     pub summary: String,
     /// Operators that take part beyond the quorum, below 0 without one; null if that is not known.
@@ -112,10 +113,10 @@ impl Committees {
 }
 
 impl Committee {
-    /// The health state.
+    /// The health state. One that this version lacks is not known.
     #[must_use]
     pub fn health(&self) -> State {
-        State::parse(&self.state).unwrap_or_default()
+        self.state.known().unwrap_or_default()
     }
 
     /// Whether acknowledged as dead, and not seen working since.
@@ -139,7 +140,7 @@ impl Committee {
         let health = judged::Health::default();
         Self {
             committee_id: id.to_string(),
-            state: health.state.name().to_owned(),
+            state: health.state.into(),
             summary: health.to_string(),
             quorum: Thresholds::of_size(operators.len()).quorum(),
             taking_part: crate::series::count(operators.len()),
@@ -156,7 +157,7 @@ impl Committee {
 
     fn apply_verdict(&mut self, verdict: &judged::Committee) {
         let health = &verdict.health;
-        health.state.name().clone_into(&mut self.state);
+        self.state = health.state.into();
         self.summary = health.to_string();
         self.spare = health.spare;
         self.silent = health.silent.keys().map(|operator| operator.get()).collect();
@@ -192,7 +193,8 @@ impl ParticipationCounts {
             // hear itself: it was not listening. An observer sends nothing, so for it a failed duty without
             // messages is one that nobody took part in.
             let is_deserted = record.own_operator.is_none()
-                && record.reason.as_ref().is_some_and(|reason| reason != "node_stopped");
+                && record.reason.is_some()
+                && record.failure() != Some(FailureReason::NodeStopped);
             let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed)
                 && (is_deserted || !heard.is_empty());
             let first = heard.values().copied().min().unwrap_or_default();

@@ -8,6 +8,7 @@ use journal::figures::{Interval, Station};
 use journal::{DutyRole, Figures};
 use prometheus_client::registry::Registry;
 use types::RunnerRole;
+use types::failure::{DutyPhase, FailureReason};
 
 use crate::go_node::role_name;
 use crate::series::{by, counters, histograms};
@@ -83,7 +84,8 @@ fn register_as_the_go_node_counts(registry: &mut Registry, figures: &Figures) {
     let failed = figures.ended.iter().map(|(end, count)| {
         // Like ssv 2.3, skip builder registrations: its alert rules would otherwise fire on a relay
         // outage.
-        let is_counted = end.reason.starts_with("submission_") && end.role != DutyRole::ValidatorRegistration;
+        let phase = FailureReason::from_name(&end.reason).map(FailureReason::phase);
+        let is_counted = phase == Some(DutyPhase::Submission) && end.role != DutyRole::ValidatorRegistration;
         (role_name(end.role), if is_counted { *count } else { 0 })
     });
     let help = "Submissions that no beacon node accepted, except builder registrations";

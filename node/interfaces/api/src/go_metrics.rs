@@ -7,6 +7,7 @@ use api_client::Status;
 use journal::{DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 use types::Epoch;
+use types::status::ValidatorCondition;
 use types::text::printable;
 
 use crate::go_node::{Problems, role_name};
@@ -111,21 +112,25 @@ impl Submissions {
 
 /// As in ssv 2.3, the status counts overlap.
 fn register_validators(registry: &mut Registry, status: &Status) {
-    let of = |state: &str| count(status.validators.by_state.get(state).copied().unwrap_or(0));
+    let of = |state| count(status.validators.count(state));
+    let ready = of(ValidatorCondition::Ready);
     let rows = [
-        ("attesting", of("ready")),
-        ("participating", of("ready")),
-        ("active", of("ready")),
-        ("not_activated", of("not_yet_active").saturating_sub(count(status.validators.unknown))),
+        ("attesting", ready),
+        ("participating", ready),
+        ("active", ready),
+        (
+            "not_activated",
+            of(ValidatorCondition::NotYetActive).saturating_sub(count(status.validators.unknown)),
+        ),
         ("unknown", count(status.validators.unknown)),
         ("slashed", count(status.validators.slashed)),
-        ("exiting", of("exiting")),
+        ("exiting", of(ValidatorCondition::Exiting)),
     ];
     let rows = rows.map(|(name, validators)| (vec![("ssv_validator_status", name.to_owned())], validators));
     gauges(registry, "ssv_validator_validators_per_status", "Validators of this operator, by status", rows);
     if let Some(open) = &status.safety.doppelganger {
         let watched = count(open.under_observation);
-        let safe = of("ready").saturating_sub(watched);
+        let safe = ready.saturating_sub(watched);
         let label = |is_unsafe: &str| vec![("ssv_doppelganger_validators_unsafe", is_unsafe.to_owned())];
         let rows = [(label("true"), watched), (label("false"), safe)];
         let help = "Validators by doppelganger check state";

@@ -73,10 +73,10 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
 fn labels(cause: &Cause, all: &[Cause]) -> Labels {
     let is_root = all.iter().any(|other| other.code == cause.code && other.explained_by.is_none());
     vec![
-        ("code", cause.code.clone()),
-        ("fault", cause.fault.clone()),
-        ("stops", cause.stops.clone()),
-        ("urgency", cause.urgency.clone()),
+        ("code", cause.code.to_string()),
+        ("fault", cause.fault.to_string()),
+        ("stops", cause.stops.to_string()),
+        ("urgency", cause.urgency.to_string()),
         ("is_obstacle", cause.is_obstacle.to_string()),
         ("is_root", is_root.to_string()),
     ]
@@ -89,8 +89,8 @@ mod tests {
     #[test]
     fn a_code_is_one_series_and_a_root_if_any_of_its_causes_is() {
         let cause = |code: &str, root: Option<&str>| Cause {
-            code: code.to_owned(),
-            explained_by: root.map(str::to_owned),
+            code: code.into(),
+            explained_by: root.map(Into::into),
             ..Cause::default()
         };
         let status = Status {

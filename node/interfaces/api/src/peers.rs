@@ -4,6 +4,8 @@ use api_client::{PeersStatus, SubnetProblem};
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::status::Direction;
 
 use crate::counters::Counts;
 use crate::series::{by, count, counters, gauges};
@@ -27,9 +29,10 @@ pub struct Peer {
     /// The node version from the peer's handshake.
     pub node_version: Option<String>,
     /// `inbound` if the peer dialled this node, else `outbound`.
-    pub direction: Option<String>,
+    pub direction: Option<Open<Direction>>,
     /// `connecting`, `connected`, or `disconnected: ` and the reason.
-    pub state: String,
+    #[schemars(with = "String")]
+    pub state: PeerState,
     /// The gossip score; a peer is disconnected at -16000. For a disconnected peer, the last score.
     pub score: Option<f64>,
     /// Messages first delivered by this peer that broke a validation rule for which the forwarder is
@@ -41,6 +44,45 @@ pub struct Peer {
     pub subnets: Vec<u8>,
     /// The subnets in which the peer is in this node's mesh.
     pub mesh: Vec<u8>,
+}
+
+/// A peer's connection.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub enum PeerState {
+    /// The handshake is not done yet.
+    #[default]
+    Connecting,
+    /// The handshake is done.
+    Connected,
+    /// Gone, for the reason with this name.
+    Disconnected(String),
+    /// A state that only a newer node knows.
+    Other(String),
+}
+
+impl From<PeerState> for String {
+    fn from(state: PeerState) -> Self {
+        match state {
+            PeerState::Connecting => "connecting".to_owned(),
+            PeerState::Connected => "connected".to_owned(),
+            PeerState::Disconnected(reason) => format!("disconnected: {reason}"),
+            PeerState::Other(name) => name,
+        }
+    }
+}
+
+impl From<String> for PeerState {
+    fn from(text: String) -> Self {
+        match text.as_str() {
+            "connecting" => Self::Connecting,
+            "connected" => Self::Connected,
+            other => match other.strip_prefix("disconnected: ") {
+                Some(reason) => Self::Disconnected(reason.to_owned()),
+                None => Self::Other(text),
+            },
+        }
+    }
 }
 
 /// Each series exists from startup, so that an alert sees its first change.
@@ -59,11 +101,33 @@ pub(crate) fn register(registry: &mut Registry, status: &PeersStatus, parted: &C
 }
 
 impl Peer {
-    pub(crate) fn is_connected(&self) -> bool {
-        self.state == "connected"
+    /// Whether the handshake is done, and the connection open.
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.state == PeerState::Connected
     }
 
-    pub(crate) fn is_inbound(&self) -> bool {
-        self.direction.as_deref() == Some("inbound")
+    /// Whether the peer dialled this node.
+    #[must_use]
+    pub fn is_inbound(&self) -> bool {
+        self.direction == Some(Direction::Inbound.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_peers_state_is_read_as_it_is_written() {
+        for (text, state) in [
+            ("connecting", PeerState::Connecting),
+            ("connected", PeerState::Connected),
+            ("disconnected: bad_score", PeerState::Disconnected("bad_score".to_owned())),
+            ("connected twice", PeerState::Other("connected twice".to_owned())),
+        ] {
+            assert_eq!(serde_json::to_value(&state).unwrap(), text);
+            assert_eq!(serde_json::from_value::<PeerState>(text.into()).unwrap(), state);
+        }
     }
 }

@@ -4,8 +4,10 @@ use api_client::Status;
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use health::Code;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
+use types::Open;
 
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::http::node::Node;
@@ -37,7 +39,7 @@ pub(crate) struct Readiness {
     /// Empty for a caller that lacks a required token, or uses a foreign host name.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
-    pub not_ready_codes: Vec<String>,
+    pub not_ready_codes: Vec<Open<Code>>,
 }
 
 pub(crate) async fn liveness<V>(_: Node<V>, _: IgnoredParams) -> Result<Json<Liveness>, Refusal> {

@@ -7,15 +7,10 @@ use api_client::Status;
 use health::committee::{Committee, Committees};
 use journal::{BlockFault, DutyRecord, DutyRole, Outcome, PayloadLoss};
 use prometheus_client::registry::Registry;
+use types::failure::{FailureReason, Warning};
 
 use crate::counters::Counters;
 use crate::series::{counter, gauge, gauges};
-
-/// The ledger's warning for a submitted block that is not in the chain.
-const NOT_CANONICAL: &str = "not_canonical";
-/// Failure reason when the validator was removed meanwhile. It needs no action, and the ledger's count omits
-/// it too.
-const COMMITTEE_LEFT: &str = "committee_left";
 
 /// Counts recent proposals that failed here or are not in the chain, and lists their lost payloads and
 /// wrong blocks.
@@ -31,9 +26,10 @@ impl MissedProposals {
     pub(crate) fn add_records(&mut self, records: &[DutyRecord], committees: &Committees) {
         for record in records.iter().filter(|record| record.role == DutyRole::Proposer) {
             let is_excused = committees.get(record.committee_id).is_some_and(Committee::is_excused);
-            let is_lost = record.warnings.iter().any(|name| name == NOT_CANONICAL);
+            let is_lost = record.has_warning(Warning::NotCanonical);
+            // A validator that was removed meanwhile needs no action, and the ledger's count omits it too.
             let has_failed = record.outcome == Outcome::Failed
-                && record.reason.as_deref() != Some(COMMITTEE_LEFT)
+                && record.failure() != Some(FailureReason::CommitteeLeft)
                 && !is_excused;
             self.failed = self.failed.saturating_add(has_failed.into());
             self.lost = self.lost.saturating_add(is_lost.into());

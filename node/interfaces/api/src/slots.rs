@@ -32,11 +32,9 @@ pub struct SlotSummary {
     /// Duties that a beacon node accepted.
     pub submitted: u64,
     /// Those of `submitted` that reached no block. That is known an epoch after the slot.
-    #[serde(default)]
     pub not_included: u64,
     /// Those of `submitted` that are blocks in the chain without their payloads. That is known two blocks
     /// later.
-    #[serde(default)]
     pub without_payload: u64,
     /// Duties that failed.
     pub failed: u64,
@@ -47,7 +45,6 @@ pub struct SlotSummary {
     /// Block proposals among all these.
     pub proposals: u64,
     /// Those of `proposals` that are not in the chain, because they failed or were orphaned.
-    #[serde(default)]
     pub missed_blocks: u64,
     /// Failed duties by reason; `/v1/reasons` explains each reason.
     pub reasons: BTreeMap<String, u64>,

@@ -6,7 +6,8 @@ use api_client::{Validator, Validators};
 use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::PublicKeyBytes;
+use types::status::ValidatorCondition;
+use types::{Open, PublicKeyBytes};
 
 use crate::go_validators::{GoValidator, RegisteredValidator};
 use crate::http::answer::Result;
@@ -25,17 +26,14 @@ pub const MAX_VALIDATORS: usize = 1_000;
 const BATCH: usize = 256;
 /// Most validators named in the metrics.
 const MAX_NAMED: usize = 100;
-/// All validator states; the first is the one with duties.
-pub const VALIDATOR_STATES: [&str; 6] =
-    ["ready", "share_unusable", "liquidated", "not_yet_active", "exiting", "removed"];
 
 /// Query parameters. Without filters, all validators match.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ValidatorsQuery {
     /// Only validators in this state.
-    #[schemars(extend("enum" = VALIDATOR_STATES))]
-    state: Option<String>,
+    #[schemars(with = "Option<String>", extend("enum" = ValidatorCondition::ALL.map(ValidatorCondition::name)))]
+    state: Option<Open<ValidatorCondition>>,
     /// Only this validator, by index or public key.
     validator: Option<String>,
     /// Only validators whose public key sorts after this key.
@@ -62,8 +60,9 @@ impl Params for ValidatorsQuery {
                                 once; lists are comma-separated";
 
     fn problem(&self) -> Option<String> {
-        if let Some(state) = self.state.as_deref().filter(|state| !VALIDATOR_STATES.contains(state)) {
-            return Some(format!("unknown state {state}; expected one of {}", VALIDATOR_STATES.join(", ")));
+        if let Some(Open::Other(state)) = &self.state {
+            let states = ValidatorCondition::ALL.map(ValidatorCondition::name);
+            return Some(format!("unknown state {state}; expected one of {}", states.join(", ")));
         }
         limit_problem(self.limit, MAX_VALIDATORS)
     }
@@ -190,13 +189,18 @@ impl<V> ListSource<V> for Search {
 
 /// Registers counts by state, and unready and slashed validators.
 pub(crate) fn register(registry: &mut Registry, all: &[Validator]) {
-    let in_state = |state: &str| {
-        (vec![("state", state.to_owned())], count(all.iter().filter(|one| one.state == state).count()))
+    let in_state = |state: ValidatorCondition| {
+        (vec![("state", state.to_string())], count(all.iter().filter(|one| one.state == state).count()))
     };
-    gauges(registry, "validators", "Validators of this operator, by state", VALIDATOR_STATES.map(in_state));
-    let not_ready = all.iter().filter(|one| one.state != VALIDATOR_STATES[0]).take(MAX_NAMED);
-    let rows =
-        not_ready.map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.clone())], 1));
+    gauges(
+        registry,
+        "validators",
+        "Validators of this operator, by state",
+        ValidatorCondition::ALL.map(in_state),
+    );
+    let not_ready = all.iter().filter(|one| one.state != ValidatorCondition::Ready).take(MAX_NAMED);
+    let rows = not_ready
+        .map(|one| (vec![("validator", one.public_key.clone()), ("state", one.state.to_string())], 1));
     let help = "Validators of this operator that are not ready (first 100)";
     gauges(registry, "validator_not_ready", help, rows);
     let slashed = all.iter().filter(|one| one.is_slashed_here()).take(MAX_NAMED);

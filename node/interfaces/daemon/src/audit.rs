@@ -38,7 +38,7 @@ fn is_near_proposal(times: Timetable, passed: Duration, proposes: bool, proposes
 /// The API's form.
 pub(crate) fn status(audit: &Audit) -> api::Audit {
     api::Audit {
-        state: audit.state.name().to_owned(),
+        state: audit.state.into(),
         requests_per_s: audit.per_second.map(Into::into),
         requests: audit.left.map(|left| left.requests),
         bytes: audit.left.map(|left| left.bytes),

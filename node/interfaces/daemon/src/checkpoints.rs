@@ -154,7 +154,7 @@ pub(crate) fn basis(registry: &Registry, rules: &NetworkRules) -> Option<api::Ba
     Some(api::Basis {
         block: basis.block.number,
         digest: basis.digest.to_string(),
-        finding: basis.finding.name().to_owned(),
+        finding: basis.finding.into(),
         audited_percent: if rests_on_checkpoint(&known) { read.min(100) } else { 100 },
         trusts_shares: basis.signs_unproven,
         proven_shares: count(set.proofs.proven),

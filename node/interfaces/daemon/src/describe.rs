@@ -12,7 +12,7 @@ use registry::Probe;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-pub use self::settings::Setting;
+pub use self::settings::{Setting, is_withheld};
 use crate::config::{Loaded, NodeConfig};
 use crate::setup::rules;
 use crate::tasks::remote_signer::ConfiguredSigner;

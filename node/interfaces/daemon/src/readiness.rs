@@ -1,12 +1,10 @@
 //! Converts the states of the registry, beacon nodes, forks and validators to reasons: their crates do not
 //! use [`health`].
 
-use std::collections::HashSet;
-
-use api::Validator;
 use beacon::{ForkNotice, ForkProblem, Note, Trouble};
 use common::time::unix_seconds;
 use health::Reason;
+use operator::{AssignedValidator, ConditionCause, UnusableShare, ValidatorCondition};
 use registry::Problem;
 
 /// Validators that are named in one note.
@@ -74,37 +72,34 @@ pub fn fork_reason(fork: &ForkNotice) -> Reason {
 }
 
 /// Only notes, no obstacles: anybody can register an unusable share, and an owner may let a cluster run out
-/// of funds. The shares of `blameless` wait for a proof or the disk, which have their own reasons and are no
-/// owner's fault.
-pub(crate) fn validator_reasons(
-    validators: &[Validator],
-    blameless: &HashSet<String>,
-    is_at_work: bool,
-) -> Vec<Reason> {
-    let mut slashed = validators.iter().filter(|one| one.is_slashed_here());
-    let first_slashed = slashed.next().map(|one| one.public_key.clone());
+/// of funds.
+pub(crate) fn validator_reasons(validators: &[AssignedValidator], is_at_work: bool) -> Vec<Reason> {
+    let here = || validators.iter().filter(|one| one.cause.condition() != ValidatorCondition::Removed);
+    let mut slashed = here().filter(|one| one.slashed);
+    let first_slashed = slashed.next().map(|one| one.public_key.to_string());
     let found = [
         first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
-        summarize_state(
-            validators.iter().filter(|one| !blameless.contains(&one.public_key)),
-            "share_unusable",
-        )
-        .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
-        summarize_state(validators.iter(), "liquidated")
+        summarize(here().filter(|one| is_unusable_by_its_owner(one.cause)))
+            .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
+        summarize(here().filter(|one| one.cause == ConditionCause::Liquidated))
             .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),
-        (is_at_work && validators.iter().all(|one| one.state == "removed")).then_some(Reason::NoValidators),
+        (is_at_work && here().next().is_none()).then_some(Reason::NoValidators),
     ];
     found.into_iter().flatten().collect()
 }
 
-/// The first keys, how many more there are, and why the first is in this state.
-fn summarize_state<'a>(
-    validators: impl Iterator<Item = &'a Validator>,
-    state: &str,
+/// A share that waits for a proof or for the disk has a reason of its own, and is no owner's fault.
+fn is_unusable_by_its_owner(cause: ConditionCause) -> bool {
+    matches!(cause, ConditionCause::Unusable(why) if why != UnusableShare::Stopped) && !cause.awaits_proof()
+}
+
+/// The first keys, how many more there are, and why the first is in its state.
+fn summarize<'a>(
+    validators: impl Iterator<Item = &'a AssignedValidator>,
 ) -> Option<(Vec<String>, usize, String)> {
-    let mut all = validators.filter(|one| one.state == state).peekable();
-    let because = all.peek()?.because.clone();
-    let named = all.by_ref().take(MAX_NAMED).map(|one| one.public_key.clone()).collect();
+    let mut all = validators.peekable();
+    let because = all.peek()?.explanation();
+    let named = all.by_ref().take(MAX_NAMED).map(|one| one.public_key.to_string()).collect();
     Some((named, all.count(), because))
 }
 
@@ -186,6 +181,7 @@ pub(crate) fn beacon_obstacle(all: &beacon::Status) -> Option<Reason> {
 #[cfg(test)]
 mod tests {
     use health::{Code, Fitness};
+    use types::{CommitteeId, PublicKeyBytes};
 
     use super::*;
 
@@ -257,65 +253,64 @@ mod tests {
         assert_eq!(judged(now, &left_out(false)), (Code::BeaconNodeOutdated, Fitness::Eligible));
     }
 
-    fn notes(validators: &[Validator], is_at_work: bool) -> Vec<String> {
-        validator_reasons(validators, &HashSet::new(), is_at_work).iter().map(Reason::to_string).collect()
+    const BAD_KEYS: ConditionCause = ConditionCause::Unusable(UnusableShare::Keys);
+    const EXITED: ConditionCause = ConditionCause::Left { slashed: false };
+
+    fn key(number: u8) -> String {
+        PublicKeyBytes([number; 48]).to_string()
     }
 
-    fn validator(number: usize, state: &str) -> Validator {
-        Validator {
-            public_key: format!("0x{number:02}"),
-            state: state.to_owned(),
-            because: format!("cause {number}"),
-            ..Validator::default()
+    fn validator(number: u8, cause: ConditionCause) -> AssignedValidator {
+        AssignedValidator {
+            public_key: PublicKeyBytes([number; 48]),
+            index: None,
+            committee: CommitteeId([1; 32]),
+            cause,
+            slashed: false,
+            observed: None,
         }
+    }
+
+    fn unusable(number: u8) -> Reason {
+        Reason::ShareUnusable { named: vec![key(number)], more: 0, first_because: BAD_KEYS.to_string() }
     }
 
     #[test]
     fn notes_name_what_an_owner_must_mend() {
-        assert_eq!(validator_reasons(&[], &HashSet::new(), true), [Reason::NoValidators]);
+        assert_eq!(validator_reasons(&[], true), [Reason::NoValidators]);
+        assert_eq!(validator_reasons(&[validator(1, ConditionCause::Removed)], true), [Reason::NoValidators]);
+        assert_eq!(validator_reasons(&[], false), []);
         assert_eq!(
-            validator_reasons(&[validator(1, "removed")], &HashSet::new(), true),
-            [Reason::NoValidators]
-        );
-        assert_eq!(validator_reasons(&[], &HashSet::new(), false), []);
-        assert_eq!(
-            validator_reasons(&[validator(1, "ready"), validator(2, "exiting")], &HashSet::new(), true),
+            validator_reasons(&[validator(1, ConditionCause::Active), validator(2, EXITED)], true),
             []
         );
-        let all: Vec<_> = (1..=5).map(|number| validator(number, "liquidated")).collect();
-        let all = [vec![validator(9, "share_unusable")], all].concat();
-        let expected = [
-            "share_unusable: 0x09 (the first: cause 9)",
-            "liquidated: 0x01, 0x02, 0x03 and 2 more (the first: cause 1)",
-        ];
-        assert_eq!(notes(&all, true), expected);
+        let all: Vec<_> = (1..=5).map(|number| validator(number, ConditionCause::Liquidated)).collect();
+        let all = [vec![validator(9, BAD_KEYS)], all].concat();
+        let liquidated = Reason::ClusterLiquidated {
+            named: [1, 2, 3].map(key).into(),
+            more: 2,
+            first_because: ConditionCause::Liquidated.to_string(),
+        };
+        assert_eq!(validator_reasons(&all, true), [unusable(9), liquidated]);
     }
 
     #[test]
     fn a_share_that_the_disk_has_stopped_is_not_its_owners_fault() {
-        let all = [validator(1, "share_unusable"), validator(2, "share_unusable")];
-        let stopped = HashSet::from(["0x01".to_owned()]);
-        assert_eq!(validator_reasons(&all[..1], &stopped, true), []);
-        assert_eq!(
-            validator_reasons(&all, &stopped, true)[0].to_string(),
-            "share_unusable: 0x02 (the first: cause 2)"
-        );
+        let all = [validator(1, ConditionCause::Unusable(UnusableShare::Stopped)), validator(2, BAD_KEYS)];
+        assert_eq!(validator_reasons(&all[..1], true), []);
+        assert_eq!(validator_reasons(&all, true), [unusable(2)]);
     }
 
     #[test]
     fn a_slashing_is_a_note_until_the_validator_is_removed() {
-        let slashed = |number, state| Validator { slashed: true, ..validator(number, state) };
-        let all =
-            [slashed(1, "removed"), validator(2, "exiting"), slashed(3, "exiting"), slashed(4, "liquidated")];
-        assert_eq!(validator_reasons(&all[..2], &HashSet::new(), true), []);
-        assert!(notes(&all, true)[0].starts_with("slashed: 0x03 and 1 more;"));
-    }
-
-    #[test]
-    fn the_interface_has_the_names_of_all_states() {
-        assert_eq!(
-            operator::ValidatorCondition::ALL.map(operator::ValidatorCondition::name),
-            api::VALIDATOR_STATES
-        );
+        let slashed = |number, cause| AssignedValidator { slashed: true, ..validator(number, cause) };
+        let all = [
+            slashed(1, ConditionCause::Removed),
+            validator(2, EXITED),
+            slashed(3, ConditionCause::Left { slashed: true }),
+            slashed(4, ConditionCause::Liquidated),
+        ];
+        assert_eq!(validator_reasons(&all[..2], true), []);
+        assert_eq!(validator_reasons(&all, true)[0], Reason::ValidatorSlashed { first: key(3), more: 1 });
     }
 }

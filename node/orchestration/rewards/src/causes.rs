@@ -74,7 +74,7 @@ impl Cause {
     pub(crate) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
         // If other operators got the duty included, our failure lost nothing.
         if let (Outcome::Failed, Some(reason), None) = (record.outcome, &record.reason, record.included) {
-            let has_listened = reason != FailureReason::NodeStopped.name();
+            let has_listened = record.failure() != Some(FailureReason::NodeStopped);
             // If the signature was complete in round 1, no absent operator delayed it.
             let was_whole = record.micros.post_quorum.is_some()
                 && record.micros.submit_start.is_some()
@@ -88,7 +88,7 @@ impl Cause {
                 },
             };
         }
-        let warning = WARNINGS.into_iter().find(|one| record.warnings.iter().any(|name| name == one.name()));
+        let warning = WARNINGS.into_iter().find(|one| record.has_warning(*one));
         // The head reward needs a block in the next slot; without one, `included_late` is not set.
         let waited = record.included.is_some_and(|included| included.slot > record.slot.next());
         let warning = warning.or(waited.then_some(Warning::NoNextBlock));
@@ -131,10 +131,9 @@ fn operators_at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
 /// checked.
 fn idle_rounds(record: &DutyRecord, quorum: usize) -> [Option<Round>; 2] {
     let (heard, is_block) = (&record.heard, record.role == DutyRole::Proposer);
-    let is_about_consensus = record.reason.as_deref().is_none_or(|reason| {
-        let reasons = [FailureReason::NoOwnValue, FailureReason::NoProposal, FailureReason::NotDecided];
-        reasons.iter().any(|one| one.name() == reason)
-    });
+    let reasons = [FailureReason::NoOwnValue, FailureReason::NoProposal, FailureReason::NotDecided];
+    let is_about_consensus =
+        record.reason.is_none() || record.failure().is_some_and(|one| reasons.contains(&one));
     if !is_about_consensus || (is_block && heard.pre_signatures.len() < quorum) {
         return [None; 2];
     }

@@ -9,6 +9,7 @@ use operator::{MessageSigner, SignError};
 use parking_lot::Mutex;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
+use types::status::SignerKind;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};
 use vault::{
     EncryptedShare, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId, SigningRootCache,
@@ -48,7 +49,7 @@ impl Client {
     /// Does not connect.
     #[must_use]
     pub fn new(target: Target, chain: Arc<ChainRules>) -> Self {
-        let health = Health::new("capstan", target.endpoint.to_string());
+        let health = Health::new(SignerKind::Capstan, target.endpoint.to_string());
         Self {
             target,
             chain,

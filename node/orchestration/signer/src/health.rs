@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use types::SignatureBytes;
+use types::status::SignerKind;
 use vault::SignRefusal;
 
 use crate::error::{Result, SignerError};
@@ -12,8 +13,8 @@ use crate::shares::Shares;
 /// The state of a node's signer.
 #[derive(Clone, Debug, Default)]
 pub struct Status {
-    /// `capstan` or `web3signer`.
-    pub kind: &'static str,
+    /// Its program.
+    pub kind: SignerKind,
     /// Its address.
     pub address: String,
     /// Its version, if it reports one.
@@ -39,7 +40,7 @@ pub struct Status {
 pub(crate) struct Health(Mutex<Status>);
 
 impl Health {
-    pub(crate) fn new(kind: &'static str, address: String) -> Self {
+    pub(crate) fn new(kind: SignerKind, address: String) -> Self {
         Self(Mutex::new(Status { kind, address, ..Status::default() }))
     }
 

@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
+use types::status::SignerKind;
 use types::{ChainRules, PublicKeyBytes, Signable, SignatureBytes, VersionedAggregate};
 use vault::interchange::Interchange;
 use vault::{EncryptedShare, PendingSignatures, RemoteSigning, Request, SignRefusal, SignerId, Watermarks};
@@ -57,7 +58,7 @@ impl Web3Signer {
     #[must_use]
     pub fn new(api: Web3Api, key: Arc<OperatorPrivateKey>, chain: Arc<ChainRules>, runtime: Handle) -> Self {
         Self {
-            health: Health::new("web3signer", api.url().to_owned()),
+            health: Health::new(SignerKind::Web3signer, api.url().to_owned()),
             api,
             key,
             chain,

@@ -68,7 +68,6 @@ pub(crate) struct StoredHead {
 
 /// A running machine's status report.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct MachineReport {
     /// Its process's random id.
     pub id: u64,
@@ -80,7 +79,7 @@ pub struct MachineReport {
     pub peer_id: String,
     /// Why it should not be active; empty if it is eligible.
     pub obstacles: Vec<String>,
-    /// Each obstacle's code; older versions write none. Strings, because a newer version may have more codes.
+    /// Each obstacle's code. Strings, because a newer version may have more codes.
     pub codes: Vec<String>,
     /// Set by the worst obstacle.
     pub fitness: Fitness,

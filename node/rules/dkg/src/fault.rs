@@ -90,11 +90,13 @@ pub struct Failure {
     pub faults: Vec<(OperatorId, Fault)>,
     /// A cause with no one to blame.
     pub other: Option<String>,
+    /// Whether deals came too late, so that the complaints may be unfounded.
+    pub was_late: bool,
 }
 
 impl Failure {
     pub(crate) fn without_blame(why: impl Into<String>) -> Self {
-        Self { faults: Vec::new(), other: Some(why.into()) }
+        Self { other: Some(why.into()), ..Self::default() }
     }
 
     pub(crate) fn blame(&mut self, operator: OperatorId, fault: Fault) {

@@ -1,7 +1,6 @@
 //! Failures reported to a runner: a partial signature was not made, or a submission was not accepted.
 
-use crate::reason::FailureReason;
-use crate::warning::Warning;
+use types::failure::{FailureReason, Warning};
 
 /// Why this node withheld a partial signature: its key store or remote signer refused or failed to sign, or a
 /// safety check has paused signing.

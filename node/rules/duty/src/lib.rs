@@ -12,7 +12,7 @@
 //! * [`collector`]: stores partial signatures until a quorum has signed the same root;
 //! * [`recombine`]: recombines quorums of partial signatures into validator signatures, in batches;
 //! * [`BufferQuotas`]: per-operator limits on buffered messages;
-//! * [`reason`]: why a duty failed, and in which phase; [`Warning`]: problems noted whatever its outcome.
+//! * [`FailureReason`]: why a duty failed; [`Warning`]: problems noted whatever its outcome.
 
 #![deny(clippy::arithmetic_side_effects)]
 
@@ -23,7 +23,6 @@ pub mod collector;
 pub mod committee;
 mod consensus;
 mod quotas;
-pub mod reason;
 pub mod recombine;
 mod refusal;
 pub mod runner;
@@ -32,7 +31,6 @@ pub mod sign_only;
 mod signature_exchange;
 mod step;
 mod waiting;
-mod warning;
 
 pub use answer::{SubmitError, WithholdReason};
 pub use committee::{
@@ -40,7 +38,6 @@ pub use committee::{
     LocalAttestationData, SignRequest, SignedObject, SigningResult, Watermark,
 };
 pub use quotas::{BufferQuotas, Quota};
-pub use reason::{DutyPhase, FailureReason};
 pub use recombine::{
     CommitteeKeys, RecombineResult, RecombineTask, ValidatorKeys, recombine, recombine_with_keys,
 };
@@ -48,4 +45,4 @@ pub use refusal::Refusal;
 pub use runner::Runner;
 pub use setup::CommonSetup;
 pub use step::{DutyEnd, Effect, Input, Milestone, Outcome, Stage, Step};
-pub use warning::Warning;
+pub use types::failure::{DutyPhase, FailureReason, Warning};

@@ -4,6 +4,7 @@
 
 use qbft::UnsignedMessage;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
+use types::failure::FailureReason;
 use types::{
     BeaconRole, OperatorId, Round, Signable, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex,
 };
@@ -11,7 +12,6 @@ use types::{
 use crate::answer::{SubmitError, WithholdReason};
 use crate::collector::SignatureId;
 use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, SigningResult};
-use crate::reason::FailureReason;
 use crate::recombine::{RecombineResult, RecombineTask};
 use crate::refusal::Refusal;
 use crate::runner::{FetchRequest, FetchedData, ShareSignRequest, Submission};
@@ -223,4 +223,13 @@ pub enum DutyEnd {
     NotSelected,
     /// It failed.
     Failed(FailureReason),
+}
+
+impl From<Result<(), FailureReason>> for DutyEnd {
+    fn from(result: Result<(), FailureReason>) -> Self {
+        match result {
+            Ok(()) => Self::Submitted,
+            Err(reason) => Self::Failed(reason),
+        }
+    }
 }

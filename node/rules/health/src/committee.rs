@@ -47,12 +47,6 @@ types::named_enum! {
 }
 
 impl State {
-    /// Parses a state's name.
-    #[must_use]
-    pub fn parse(name: &str) -> Option<Self> {
-        Self::from_name(name)
-    }
-
     /// Whether consensus succeeds.
     #[must_use]
     pub const fn works(self) -> bool {

@@ -111,6 +111,16 @@ macro_rules! reasons {
             }
         }
 
+        impl types::Named for Code {
+            fn all() -> impl Iterator<Item = Self> {
+                Self::ALL.iter().copied()
+            }
+
+            fn name(self) -> &'static str {
+                Self::name(self)
+            }
+        }
+
         impl std::fmt::Display for Code {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
                 f.write_str(self.name())

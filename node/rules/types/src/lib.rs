@@ -11,6 +11,7 @@
 //! * [`receipts`]: receipts of the execution chain, and their Merkle proofs;
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to refuse;
+//! * [`failure`]: why a duty failed; [`status`]: the states that node, server and client share;
 //! * [`mod@leader`]: who proposes in a round;
 //! * [`timings`]: a histogram of durations; [`text`]: makes untrusted text safe to print;
 //! * [`list`]: SSZ lists that cannot hold more than their limit; [`progressive`]: lists without a limit.
@@ -19,6 +20,7 @@
 
 mod hashing;
 mod named_enum;
+mod open;
 mod open_enum;
 mod schema;
 
@@ -26,6 +28,7 @@ pub mod beacon;
 pub mod committee;
 pub mod consensus_data;
 pub mod duty;
+pub mod failure;
 pub mod ids;
 pub mod leader;
 pub mod list;
@@ -39,6 +42,7 @@ pub mod rules;
 pub mod share;
 pub mod signable;
 pub mod signing;
+pub mod status;
 pub mod text;
 pub mod timings;
 pub mod vote;
@@ -60,6 +64,8 @@ pub use message::{
     MsgType, PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, QbftMessage,
     QbftMessageType, RsaSignature, SignedSsvMessage, SsvMessage, Wire, WireError,
 };
+pub use named_enum::Named;
+pub use open::Open;
 pub use preset::{Mainnet, Minimal, Preset, PresetName};
 pub use refusal::RefusalCode;
 pub use role::{BeaconRole, RunnerRole, SsvFork};

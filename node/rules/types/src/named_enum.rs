@@ -1,7 +1,16 @@
 //! Enums whose variants have fixed names in records, responses and metrics.
 
-/// Defines an enum with a name for each variant, and from the same list `ALL`, `name`, `from_name` and
-/// `Display`.
+/// A value with a fixed name. [`named_enum!`](crate::named_enum) implements it.
+pub trait Named: Copy + Eq {
+    /// Every value that this version knows.
+    fn all() -> impl Iterator<Item = Self>;
+
+    /// The name that users see.
+    fn name(self) -> &'static str;
+}
+
+/// Defines an enum with a name for each variant, and from the same list `ALL`, `name`, `from_name`, `Display`
+/// and [`Named`].
 /// A new variant therefore cannot be missing from a table or a metric.
 #[macro_export]
 macro_rules! named_enum {
@@ -32,6 +41,16 @@ macro_rules! named_enum {
             #[must_use]
             pub fn from_name(name: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|variant| variant.name() == name)
+            }
+        }
+
+        impl $crate::Named for $enum {
+            fn all() -> impl Iterator<Item = Self> {
+                Self::ALL.into_iter()
+            }
+
+            fn name(self) -> &'static str {
+                Self::name(self)
             }
         }
 

@@ -5,13 +5,15 @@ use std::fmt;
 use common::words::plural;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::status::AuditState;
 
 /// The background reading that proves the registry's history after a first start, or audits a checkpoint.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Audit {
     /// `running`; `unpaced` (duties wait for it, or it has found a hole); `off`; `unasked` (it needs a hosted
     /// client); or `no_history` (no client has the old blocks).
-    pub state: String,
+    pub state: Open<AuditState>,
     /// Its pace; null if it has none.
     pub requests_per_s: Option<u32>,
     /// Requests that are left, estimated from a sample. Each call of a batch counts.
@@ -26,18 +28,19 @@ impl Audit {
     /// Whether the audit runs.
     #[must_use]
     pub fn is_running(&self) -> bool {
-        matches!(self.state.as_str(), "running" | "unpaced")
+        self.state == AuditState::Running || self.state == AuditState::Unpaced
     }
 }
 
 impl fmt::Display for Audit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self.state.as_str() {
-            "off" => "is off: set execution.audit_requests_per_s above 0 to run it",
-            "unasked" => "does not run unasked on a hosted execution client: set execution.audit_requests_per_s to ask for it",
-            "no_history" => "cannot run: no execution client has the old blocks (execution.history_urls)",
-            "unpaced" => "runs at full speed",
-            _ => "runs in the background",
+        f.write_str(match &self.state {
+            Open::Known(AuditState::Off) => "is off: set execution.audit_requests_per_s above 0 to run it",
+            Open::Known(AuditState::Unasked) => "does not run unasked on a hosted execution client: set execution.audit_requests_per_s to ask for it",
+            Open::Known(AuditState::NoHistory) => "cannot run: no execution client has the old blocks (execution.history_urls)",
+            Open::Known(AuditState::Unpaced) => "runs at full speed",
+            Open::Known(AuditState::Running) => "runs in the background",
+            Open::Other(_) => "is in a state that this version does not know",
         })?;
         let Some((requests, bytes)) = self.requests.zip(self.bytes) else { return Ok(()) };
         let (requests, megabytes) = (round_up(requests), round_up(bytes.div_ceil(1_000_000)));
@@ -80,7 +83,7 @@ mod tests {
     fn the_cost_is_told_in_round_numbers_with_the_way_to_ask() {
         let (requests, bytes) = (Some(9_012_345), Some(1_034_000_000_000));
         let audit = Audit {
-            state: "unasked".to_owned(),
+            state: AuditState::Unasked.into(),
             requests_per_s: Some(200),
             requests,
             bytes,
@@ -92,7 +95,7 @@ mod tests {
              9,100,000 requests and 1,100 GB, 13 hours at 200 requests a second"
         );
         assert_eq!(
-            Audit { state: "running".to_owned(), ..Audit::default() }.to_string(),
+            Audit { state: AuditState::Running.into(), ..Audit::default() }.to_string(),
             "runs in the background"
         );
     }

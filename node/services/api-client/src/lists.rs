@@ -1,7 +1,10 @@
 //! `GET /v1/validators` and `GET /v1/operators`.
 
+use health::committee::State;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::status::ValidatorCondition;
 
 /// One validator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -15,9 +18,9 @@ pub struct Validator {
     /// The id of the validator's committee, 0x-hex.
     pub committee_id: String,
     /// The `state` of that committee, as in `/v1/committees`; null after removal.
-    pub committee_state: Option<String>,
+    pub committee_state: Option<Open<State>>,
     /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
-    pub state: String,
+    pub state: Open<ValidatorCondition>,
     /// The reason for the state, as text.
     pub because: String,
     /// The account that registered the validator, 0x-hex; null after removal.
@@ -40,7 +43,7 @@ impl Validator {
     /// Whether it is slashed and still assigned to this operator.
     #[must_use]
     pub fn is_slashed_here(&self) -> bool {
-        self.slashed && self.state != "removed"
+        self.slashed && self.state != ValidatorCondition::Removed
     }
 }
 

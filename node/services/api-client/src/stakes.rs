@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::{PublicKeyBytes, Root};
+use types::status::ValidatorStatus;
+use types::{Open, PublicKeyBytes, Root};
 
 /// Gwei in an ether.
 pub const GWEI_PER_ETHER: u64 = 1_000_000_000;
@@ -53,7 +54,7 @@ pub struct StakedValidator {
     /// The validator index.
     pub index: u64,
     /// The Beacon API status, such as `active_ongoing`.
-    pub status: String,
+    pub status: Open<ValidatorStatus>,
     /// 0x-hex.
     #[schemars(with = "String")]
     pub withdrawal_credentials: Root,
@@ -81,7 +82,7 @@ impl StakedValidator {
     /// Whether it has exited.
     #[must_use]
     pub fn has_exited(&self) -> bool {
-        self.status.starts_with("exited") || self.status.starts_with("withdrawal")
+        self.status.known().is_some_and(ValidatorStatus::has_exited)
     }
 }
 
@@ -161,7 +162,7 @@ mod tests {
     fn staked(index: u64, kind: u8, ether: u64) -> Stake {
         let validator = StakedValidator {
             index,
-            status: "active_ongoing".to_owned(),
+            status: ValidatorStatus::ActiveOngoing.into(),
             withdrawal_credentials: Root::repeat_byte(kind),
             effective_balance: ether * GWEI_PER_ETHER,
             balance: ether * GWEI_PER_ETHER + GWEI_PER_ETHER / 2,

@@ -19,22 +19,7 @@ use crate::belief::history::HeadHistory;
 use crate::http::event::{Head, NodeId};
 use types::Slot;
 
-types::named_enum! {
-    /// How a beacon node's chain compares with the chosen head.
-    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-    pub enum Standing {
-        /// Has the chosen head.
-        InStep => "in_step",
-        /// On the chosen branch, but missing blocks.
-        Behind => "behind",
-        /// On another branch. None of its responses is used.
-        OtherBranch => "other_branch",
-        /// It gave new checkpoints, and its chain could not be compared. None of its responses is used.
-        Unconfirmed => "unconfirmed",
-        /// Down, failing, syncing or optimistic, or its head is in the future.
-        Unknown => "unknown",
-    }
-}
+pub use types::status::Standing;
 
 /// A summary of one node's chain.
 #[derive(Debug, Clone, Default)]

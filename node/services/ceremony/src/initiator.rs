@@ -339,7 +339,7 @@ impl<'o> Initiator<'o> {
                 Answer::Silent(why) if silent.lock().insert(id) => Fault::Silent(why),
                 Answer::Silent(_) => continue,
             };
-            let failure = Failure { faults: vec![(id, fault)], other: None };
+            let failure = Failure { faults: vec![(id, fault)], ..Failure::default() };
             self.out.note(format_args!(
                 "warning: {failure}. The result files of validator {} may not have reached that operator, but it still has its share",
                 validator.key

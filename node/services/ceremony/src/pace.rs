@@ -23,7 +23,6 @@ pub(crate) const CEREMONIES_PER_RETRY: usize = 4;
 const DEAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Errors of `ssv-dkg` 3.1 for an abandoned ceremony.
 const GIVEN_UP: [&str; 2] = ["timed out", "instance that I don't have"];
-const TOO_SLOW: &str = "too slow";
 
 /// Timings of a ceremony's rounds, measured from when the keys were sent.
 pub(crate) struct DealTimings {
@@ -56,8 +55,9 @@ impl DealTimings {
         if self.passed_on >= DEAL_TIMEOUT {
             failure.faults.retain(|(_, fault)| !is_accusation(fault));
             failure.faults.extend(slow);
+            failure.was_late = true;
             failure.other = Some(format!(
-                "{TOO_SLOW}: the deals were forwarded after {after} s, but ssv-dkg waits only {timeout_s} s"
+                "too slow: the deals were forwarded after {after} s, but ssv-dkg waits only {timeout_s} s"
             ));
             return failure;
         }
@@ -77,8 +77,9 @@ impl DealTimings {
             failure.faults.extend(slow);
         }
         if failure.faults.iter().any(|(_, fault)| is_accusation(fault)) {
+            failure.was_late = true;
             failure.other = Some(format!(
-                "{TOO_SLOW}, or a bad deal: ssv-dkg also reports a deal as bad if it has not processed it within {timeout_s} s"
+                "too slow, or a bad deal: ssv-dkg also reports a deal as bad if it has not processed it within {timeout_s} s"
             ));
         }
         failure
@@ -100,7 +101,7 @@ pub(crate) fn is_retryable(failure: &Failure, was_there: impl Fn(OperatorId) -> 
             || matches!(fault, Fault::Silent(_) if was_there(*id))
             || matches!(fault, Fault::Refused(text) if is_forgotten(text))
     };
-    let was_late = failure.other.as_ref().is_some_and(|why| why.starts_with(TOO_SLOW));
+    let was_late = failure.was_late;
     let is_harmless = |fault: &Fault| matches!(fault, Fault::Silent(_)) || (was_late && is_accusation(fault));
     (was_late || failure.faults.iter().any(is_sign))
         && failure.faults.iter().all(|named| is_sign(named) || is_harmless(&named.1))
@@ -113,7 +114,7 @@ mod tests {
     fn failure(faults: &[(u64, Fault)]) -> Failure {
         Failure {
             faults: faults.iter().map(|(id, fault)| (OperatorId(*id), fault.clone())).collect(),
-            other: None,
+            ..Failure::default()
         }
     }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::failure::FailureReason;
 use types::{OperatorId, Round};
 
 use crate::record::{DutyRecord, Outcome};
@@ -96,11 +97,13 @@ impl PayloadLoss {
     #[must_use]
     pub fn of_self_built(record: &DutyRecord) -> Self {
         let leader = building_leader(record);
-        let cause = match (record.outcome, record.reason.as_deref()) {
+        let cause = match (record.outcome, record.failure()) {
             _ if leader.is_none() || leader != record.own_operator => PayloadCause::OfLeader,
             (Outcome::Submitted, _) => PayloadCause::PassedOver,
-            (_, Some("submission_refused")) => PayloadCause::Refused,
-            (_, Some("partial_signatures_missing" | "partial_signatures_invalid")) => PayloadCause::NotSigned,
+            (_, Some(FailureReason::SubmissionRefused)) => PayloadCause::Refused,
+            (_, Some(FailureReason::PartialSignaturesMissing | FailureReason::PartialSignaturesInvalid)) => {
+                PayloadCause::NotSigned
+            }
             (Outcome::Failed | Outcome::Running | Outcome::NotSelected, _) => PayloadCause::Unconfirmed,
         };
         Self { cause, leader }

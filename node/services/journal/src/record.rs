@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::beacon::gloas::preferences::SignedProposerPreferences;
+use types::failure::{FailureReason, Warning};
 use types::{
     BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Root, Round, Slot,
     Thresholds, ValidatorDuty, ValidatorIndex,
@@ -182,10 +183,23 @@ impl DutyRecord {
     /// Most characters kept of a response.
     pub const MAX_ANSWER: usize = 200;
 
+    /// Why the duty failed, if this version knows the reason. The record keeps the name, since another
+    /// version may have written it.
+    #[must_use]
+    pub fn failure(&self) -> Option<FailureReason> {
+        self.reason.as_deref().and_then(FailureReason::from_name)
+    }
+
+    /// Whether the duty has this warning.
+    #[must_use]
+    pub fn has_warning(&self, warning: Warning) -> bool {
+        self.warnings.iter().any(|name| name == warning.name())
+    }
+
     /// Whether the duty was submitted, and the blocks that could have included it do not.
     #[must_use]
     pub fn reached_no_block(&self) -> bool {
-        self.warnings.iter().any(|name| name == "not_included" || name == "not_canonical")
+        self.has_warning(Warning::NotIncluded) || self.has_warning(Warning::NotCanonical)
     }
 
     /// What the chain did with the payload of the duty's block.

@@ -17,13 +17,14 @@ const RELIABLE_PERCENT: u64 = 90;
 pub enum ClusterCondition {
     /// Its funds and its committee are known, and it has no problem.
     Well,
-    /// It has no known problem, but its funds are not read yet, or its committee is not judged yet.
-    #[default]
-    NotKnown,
     /// It has a problem, and `committees.acknowledged` names its committee.
     Acknowledged,
     /// It has a problem.
     NeedsAttention,
+    /// It has no known problem, but its funds are not read yet, or its committee is not judged yet.
+    #[default]
+    #[serde(other)]
+    NotKnown,
 }
 
 impl Cluster {

@@ -9,6 +9,7 @@ use api_client::Validator;
 use common::words::listed;
 use health::committee::State;
 use prometheus_client::registry::Registry;
+use types::status::ValidatorCondition;
 
 use super::Committee;
 use crate::clusters::Cluster;
@@ -88,7 +89,9 @@ fn register_states(registry: &mut Registry, committees: &[&Committee], validator
 
     let dead = committees.iter().filter(|one| one.health().is_dead() || one.is_excused());
     let dead: BTreeSet<_> = dead.map(|one| &one.committee_id).collect();
-    let stopped = validators.iter().filter(|one| one.state == "ready" && dead.contains(&one.committee_id));
+    let stopped = validators
+        .iter()
+        .filter(|one| one.state == ValidatorCondition::Ready && dead.contains(&one.committee_id));
     let help = "Ready validators whose committee has no quorum, never decides, or is acknowledged as dead";
     gauge(registry, "validators_in_dead_committees", help, count(stopped.count()));
 }

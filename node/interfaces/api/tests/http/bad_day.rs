@@ -47,7 +47,7 @@ impl NodeView for Troubled {
                 blocked_shares: 3,
                 unknown: 4,
                 slashed: 1,
-                by_state: [("not_yet_active".to_owned(), 5)].into(),
+                by_state: [("not_yet_active".into(), 5)].into(),
                 ..ValidatorsStatus::default()
             },
             ..Status::default()
@@ -57,7 +57,7 @@ impl NodeView for Troubled {
     fn validators(&self) -> Vec<Validator> {
         let validator = |key: &str, state: &str, slashed| Validator {
             public_key: key.to_owned(),
-            state: state.to_owned(),
+            state: state.into(),
             slashed,
             ..Validator::default()
         };

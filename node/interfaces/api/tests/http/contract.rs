@@ -94,7 +94,7 @@ impl NodeView for Busy {
 
     async fn peers(&self) -> Peers {
         let node_version = Some("v\"} 1\n\0x".into());
-        Peers { peers: vec![Peer { state: "connected".into(), node_version, ..Peer::default() }] }
+        Peers { peers: vec![Peer { state: api::PeerState::Connected, node_version, ..Peer::default() }] }
     }
 }
 

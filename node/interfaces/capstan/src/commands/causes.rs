@@ -24,7 +24,7 @@ pub(super) fn is_obstructing(root: &Cause, all: &[Cause]) -> bool {
 
 /// Whether a person may have to act on a root cause.
 pub(super) fn needs_remedy(root: &Cause, all: &[Cause]) -> bool {
-    is_obstructing(root, all) || root.urgency != Urgency::None.name()
+    is_obstructing(root, all) || root.urgency != Urgency::None
 }
 
 /// The message of a cause or a consequence.

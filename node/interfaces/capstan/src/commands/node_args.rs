@@ -10,7 +10,7 @@ use clap::Args;
 use clap::builder::{ArgPredicate, PathBufValueParser, TypedValueParser};
 use common::text;
 use daemon::config::{
-    Flag, Key, Layers, Loaded, MAX_FILE, NodeConfig, load, load_for_data, load_partial, path_argument,
+    Flag, Key, Layer, Layers, Loaded, MAX_FILE, NodeConfig, load, load_for_data, load_partial, path_argument,
 };
 use daemon::control::Request;
 use daemon::control::client::Control;
@@ -128,7 +128,8 @@ fn observer_flags(file: &Path) -> Option<Vec<Flag>> {
     let mut node = Control::find(&locate(file).ok()?.data_dir).ok()??;
     let Description { settings, .. } = node.ask(&Request::Describe { timeout_ms: 0 }).ok()?;
     let flag = |setting: &Setting| {
-        let key = Key::find(&setting.key).filter(|_| setting.source.starts_with("--observe"))?.path;
+        let is_observer_flag = setting.source.layer == Layer::Flag && setting.key.starts_with("observer.");
+        let key = Key::find(&setting.key).filter(|_| is_observer_flag)?.path;
         Some(Flag { key, values: setting.value.split(", ").map(str::to_owned).collect() })
     };
     Some(settings.iter().filter_map(flag).collect())

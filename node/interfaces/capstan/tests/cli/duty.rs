@@ -58,7 +58,7 @@ impl NodeView for Node {
         let validator = |number: u64, state: &str| Validator {
             public_key: format!("0x0{number}"),
             index: Some(number),
-            state: state.to_owned(),
+            state: state.into(),
             because: format!("cause {number}"),
             ..Validator::default()
         };
@@ -161,7 +161,7 @@ impl NodeView for LargeNode {
         let validator = |number: u64| Validator {
             public_key: format!("0x{number:096x}"),
             index: Some(1_000_000 + number),
-            state: "not_yet_active".to_owned(),
+            state: "not_yet_active".into(),
             because: "a long cause ".repeat(12),
             owner: Some(types::Address::ZERO.to_string()),
             operators: (1_001..=1_013).collect(),

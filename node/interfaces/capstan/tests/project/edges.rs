@@ -28,7 +28,7 @@ const ONLY: &[(&str, &str)] = &[
     ("store", "migrations types"),
     ("vault", "types crypto store"),
     ("execution", "types common"),
-    ("api-client", "types common checkpoint"),
+    ("api-client", "types health common checkpoint"),
     ("beacon", "types common"),
     (
         "staking",

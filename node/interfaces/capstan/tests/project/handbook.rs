@@ -17,7 +17,11 @@ fn handbook() -> PathBuf {
 fn the_example_configuration_loads_and_sets_no_default() {
     let layers = Layers { file: Some(handbook().join("capstan.example.toml")), ..Layers::default() };
     let rows = load(&layers).unwrap().rows;
-    let set: Vec<_> = rows.iter().filter(|row| row.source != "default").map(|row| row.key).collect();
+    let set: Vec<_> = rows
+        .iter()
+        .filter(|row| row.source.layer != daemon::config::Layer::Default)
+        .map(|row| row.key)
+        .collect();
     let needed =
         ["network.name", "execution.urls", "beacon.urls", "operator.key_file", "operator.password_file"];
     assert_eq!(set, needed);

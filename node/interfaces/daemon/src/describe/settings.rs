@@ -6,7 +6,7 @@ use std::path::Path;
 use common::networks;
 use serde::{Deserialize, Serialize};
 
-use crate::config::{KEYS, Key, Kind, Row};
+use crate::config::{KEYS, Key, Kind, Layer, Row, Source};
 
 /// Free-text settings that are public anyway, or validated to be what their names say. The URL's row has only
 /// scheme, host and port.
@@ -31,7 +31,13 @@ pub struct Setting {
     /// The value as text, or in brackets why it is withheld.
     pub value: String,
     /// `default`, the configuration file, the variable, or the flag.
-    pub source: String,
+    pub source: Source,
+}
+
+/// Whether `text` stands for a value, or an item of a list, that is withheld.
+#[must_use]
+pub fn is_withheld(text: &str) -> bool {
+    [WITHHELD, NO_FILE].contains(&text)
 }
 
 /// Redacted, in file order.
@@ -62,7 +68,7 @@ fn redacted_value(key: &Key, row: &Row) -> String {
         | Kind::Observed(_)
         | Kind::Builders
         | Kind::OwnerRules => value.to_owned(),
-        Kind::Path if row.source == "default" || key.path.ends_with("dir") => value.to_owned(),
+        Kind::Path if row.source.layer == Layer::Default || key.path.ends_with("dir") => value.to_owned(),
         Kind::Path => path_if_exists(value).to_owned(),
         Kind::Sources => {
             let sources = value.split(", ").filter(|one| !one.is_empty());
@@ -105,7 +111,7 @@ mod tests {
                 "https://a, (not shown: no such file)",
             ),
         ] {
-            let row = Row { key, value: value.to_owned(), source: "capstan.toml".to_owned() };
+            let row = Row { key, value: value.to_owned(), source: "capstan.toml".to_owned().into() };
             assert_eq!(of(&[row])[0].value, expected);
         }
         assert!(SHOWN_TEXTS.iter().all(|path| Key::find(path).is_some()));

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::Context;
 use api::{SharedToken, Token};
 use common::files;
-use duty::{FailureReason, Warning};
+use duty::FailureReason;
 use events::delivery::{Deliveries, Subscriber};
 use events::sources::{DutyEvents, ReadinessEvents};
 use events::{EventLog, Retention};
@@ -116,9 +116,8 @@ pub fn token(path: &Path) -> anyhow::Result<Zeroizing<String>> {
 
 /// Returns a duty log whose commits also write the duties' events.
 pub(crate) fn duty_log(node: &RunningNode, registry: &Registry) -> DutyLog {
-    let lost = [Warning::NotIncluded, Warning::NotCanonical].map(Warning::name).into();
-    let harmless = node.fingerprint.is_none().then_some(FailureReason::NodeStopped.name());
-    let events = DutyEvents { log: node.events.log().clone(), sets: registry.sets(), lost, harmless };
+    let harmless = node.fingerprint.is_none().then_some(FailureReason::NodeStopped);
+    let events = DutyEvents { log: node.events.log().clone(), sets: registry.sets(), harmless };
     node.log.clone().committed_by(Arc::new(events))
 }
 

@@ -1,6 +1,6 @@
 //! Beacon node status, in the API's form.
 
-use api::{BeaconNode, BeaconStatus, Relay, Standing};
+use api::{BeaconNode, BeaconStatus, Relay};
 use beacon::RelayState;
 use types::Slot;
 
@@ -37,7 +37,7 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
         fee_recipients_refused: node.fee_recipients_refused.clone(),
         version: node.version.clone(),
         head_slot: node.head_slot.map(Slot::get),
-        standing: Standing::from_name(node.standing.name()).unwrap_or_default(),
+        standing: node.standing,
         unanswered: unanswered.map(|call| call.name().to_owned()).collect(),
         latency_micros: node.latency_micros,
     }

@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use api::Condition;
+use api::{CommitteeGroup, Condition};
 use health::committee::{Committees, State};
 use health::{Code, Report, Urgency};
+use types::Open;
 
 /// A machine that stands by has no duties by which to judge committees: the active one does that.
 pub(super) fn of(report: &Report, status: &operator::Status, is_standing_by: bool) -> Condition {
-    let is_unjudged = count_committees(&status.committees).contains_key(State::Unknown.name());
+    let is_unjudged =
+        status.committees.iter().any(|one| one.health.state == State::Unknown && !one.is_excused());
     let is_unlisted = status.own_validators > 0 && status.committees.iter().next().is_none();
     let is_unconfirmed = status.inclusion.iter().any(|role| role.is_unconfirmed);
     let is_open = is_unjudged || is_unlisted || is_unconfirmed || report.has(Code::DuplicateCheck);
@@ -24,11 +26,15 @@ pub(super) fn of(report: &Report, status: &operator::Status, is_standing_by: boo
 }
 
 /// The committees with an active validator, by state.
-pub(super) fn count_committees(committees: &Committees) -> BTreeMap<String, usize> {
+pub(super) fn count_committees(committees: &Committees) -> BTreeMap<Open<CommitteeGroup>, usize> {
     let mut counts = BTreeMap::<_, usize>::new();
     for one in committees.iter().filter(|one| one.health.state != State::Idle) {
-        let state = if one.is_excused() { "acknowledged" } else { one.health.state.name() };
-        let count = counts.entry(state.to_owned()).or_default();
+        let group = if one.is_excused() {
+            CommitteeGroup::Acknowledged
+        } else {
+            CommitteeGroup::State(one.health.state)
+        };
+        let count = counts.entry(Open::Known(group)).or_default();
         *count = count.saturating_add(1);
     }
     counts

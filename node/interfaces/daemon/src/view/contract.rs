@@ -78,7 +78,7 @@ impl Known {
                 owner: hex(owner.as_slice()),
                 operators,
                 committee_id: committee.to_string(),
-                rank: rank.map(|rank| rank.name().to_owned()),
+                rank: rank.map(Into::into),
                 validators: membership.validators,
                 not_included: not_included.get(&(owner, committee)).copied().unwrap_or_default(),
                 liquidated: membership.liquidated,

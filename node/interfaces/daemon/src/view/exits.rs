@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use api::{Stake, Validator};
 use registry::{Action, Activity};
+use types::status::ValidatorCondition;
 use types::{Epoch, PublicKeyBytes};
 
 /// `SHARD_COMMITTEE_PERIOD` of the public networks.
@@ -26,7 +27,7 @@ pub(super) fn requested(activity: &Activity) -> BTreeMap<PublicKeyBytes, u64> {
 /// Adds to a validator that its exit was requested in `block`, unless already exiting.
 pub(super) fn note_request(one: &mut Validator, block: u64, stake: Option<&Stake>, now: Epoch) {
     let on_chain = stake.and_then(|stake| stake.validator.as_ref());
-    if ["exiting", "removed"].contains(&one.state.as_str())
+    if matches!(one.state.known(), Some(ValidatorCondition::Exiting | ValidatorCondition::Removed))
         || on_chain.is_some_and(|known| known.exit_epoch != Epoch::FAR_FUTURE.get())
     {
         return;
@@ -34,7 +35,7 @@ pub(super) fn note_request(one: &mut Validator, block: u64, stake: Option<&Stake
     let young = on_chain.map(|known| known.activation_epoch);
     let young =
         young.filter(|since| *since <= now.get() && now.get() < since.saturating_add(EPOCHS_BEFORE_EXIT));
-    let why = if one.state != "ready" {
+    let why = if one.state != ValidatorCondition::Ready {
         one.because.clone()
     } else if stake.is_some_and(|stake| stake.pending_withdrawals > 0) {
         "the beacon chain accepts no exit while a partial withdrawal is pending".to_owned()
@@ -93,7 +94,7 @@ mod tests {
         ] {
             let validator = Some(StakedValidator {
                 index: 1,
-                status: String::new(),
+                status: "active_ongoing".into(),
                 withdrawal_credentials: Root::ZERO,
                 effective_balance: 0,
                 balance: 0,

@@ -6,7 +6,7 @@ impl Known {
     pub(super) fn signer_status(&self) -> Option<api::Signer> {
         let status = self.signer.as_ref()?.status();
         Some(api::Signer {
-            kind: status.kind.to_owned(),
+            kind: status.kind.into(),
             address: status.address,
             version: status.version,
             is_up: status.problem.is_none(),

@@ -10,7 +10,7 @@ pub(super) fn status(results: &operator::DutyOutcomes) -> api::Results {
         judged: results.judged,
         failed_here: results.failed_here,
         failed_elsewhere: results.failed_elsewhere,
-        reason: results.reason.map(|reason| reason.name().to_owned()),
+        reason: results.reason.map(Into::into),
         is_failing: results.is_failing(),
     }
 }

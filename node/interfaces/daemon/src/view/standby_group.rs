@@ -10,7 +10,7 @@ pub(super) fn status(member: &Member) -> Standby {
         version: one.version.clone(),
         is_active: status.group.is_active(one),
         not_eligible_because: one.obstacles.clone(),
-        not_eligible_codes: one.codes.clone(),
+        not_eligible_codes: one.codes.iter().map(|code| code.as_str().into()).collect(),
     };
     let mut machines: Vec<_> = status.group.machines.iter().map(machine).collect();
     machines.sort_by(|one, other| one.name.cmp(&other.name));

@@ -396,7 +396,7 @@ fn read_records(log: &DutyLog, role: DutyRole, slots: &[Slot]) -> Result<Vec<Dut
 
 /// Returns `true` if the duty record has the warning that its block was submitted but is not canonical.
 fn is_orphaned_proposal(record: &DutyRecord) -> bool {
-    record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
+    record.has_warning(Warning::NotCanonical)
 }
 
 /// Flags a block proposal as orphaned, by adding a warning to its record, if it was submitted but is not

@@ -122,7 +122,7 @@ impl Tally {
         } else if record.reached_no_block() {
             self.missed = self.missed.saturating_add(1);
             self.missing.insert(record.validator_index);
-        } else if record.warnings.iter().any(|name| name == Warning::NotChecked.name()) {
+        } else if record.has_warning(Warning::NotChecked) {
             self.unchecked = self.unchecked.saturating_add(1);
         }
     }

@@ -15,31 +15,13 @@ use types::{CommitteeId, Epoch, PublicKeyBytes, ValidatorIndex};
 use crate::state::directory::RegistrySnapshot;
 use crate::state::validator_statuses::ValidatorStatuses;
 
+pub use types::status::ValidatorCondition;
+
 /// Maximum number of removed validators to remember. The oldest is forgotten first.
 const REMOVED_KEPT: usize = 1024;
 /// Maximum number of validators that get their own log line when many change their condition at once. For the
 /// rest, only their number is logged.
 const MAX_LOGGED_VALIDATORS: usize = 32;
-
-types::named_enum! {
-    /// A validator's condition on this node: ready for duties, or the broad reason why not (such as
-    /// liquidated or exiting).
-    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    pub enum ValidatorCondition {
-        /// The validator is active, and this node performs its duties.
-        Ready => "ready",
-        /// This operator's share of the validator cannot sign.
-        ShareUnusable => "share_unusable",
-        /// The validator's cluster is liquidated.
-        Liquidated => "liquidated",
-        /// The validator is not activated yet, or no beacon node has reported its status.
-        NotYetActive => "not_yet_active",
-        /// The validator is exiting or has exited the beacon chain.
-        Exiting => "exiting",
-        /// The validator was recently removed from this operator.
-        Removed => "removed",
-    }
-}
 
 /// The reason why one of our key shares is unusable for signing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

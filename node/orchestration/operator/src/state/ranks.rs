@@ -16,37 +16,14 @@ use types::{Address, CommitteeId, MessageId, PublicKeyBytes, Slot};
 
 use crate::state::directory::RegistrySnapshot;
 
+pub use types::status::PriorityTier;
+
 /// Maximum number of warnings per epoch about committees with a lower priority than
 /// [`PriorityTier::Established`].
 const MAX_WARNINGS: u64 = 32;
 
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
-
-/// The scheduling priority of a cluster's work (`rank` in the API), on a node that serves several owners.
-/// Sorting in ascending order puts the highest priority first.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PriorityTier {
-    /// The highest priority: the cluster's attestation duties are succeeding.
-    #[default]
-    Established,
-    /// A lower priority: the cluster is new, or its attestation duties have been failing.
-    Unproven,
-    /// The lowest priority: the operator has configured the cluster's owner to be served last.
-    Last,
-}
-
-impl PriorityTier {
-    /// Returns this scheduling priority's name in API responses and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Established => "established",
-            Self::Unproven => "unproven",
-            Self::Last => "last",
-        }
-    }
-}
 
 /// A snapshot of the priority tier of each of our clusters and committees.
 #[derive(Debug, Default)]

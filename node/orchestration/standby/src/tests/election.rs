@@ -156,15 +156,11 @@ async fn what_no_other_machine_would_mend_moves_no_lease() {
 }
 
 #[test]
-fn the_reports_of_older_and_newer_versions_are_read() {
-    let older = r#"{"id":1,"name":"a","version":"0.1.0","peer_id":"p","obstacles":["x"],"fitness":"unable","heard":9}"#;
-    let report: MachineReport = serde_json::from_str(older).unwrap();
-    assert_eq!((report.fitness, report.codes.len()), (Fitness::Unable, 0));
-    let written =
-        serde_json::to_string(&MachineReport { codes: vec!["of_a_later_version".to_owned()], ..report })
-            .unwrap();
-    assert_eq!(written.replace(r#""codes":["of_a_later_version"],"#, ""), older);
-    assert_eq!(serde_json::from_str::<MachineReport>(&written).unwrap().codes, ["of_a_later_version"]);
+fn the_report_of_a_machine_with_newer_codes_is_read() {
+    let written = r#"{"id":1,"name":"a","version":"0.1.0","peer_id":"p","obstacles":["x"],"codes":["of_a_later_version"],"fitness":"unable","heard":9}"#;
+    let report: MachineReport = serde_json::from_str(written).unwrap();
+    assert_eq!(report.fitness, Fitness::Unable);
+    assert_eq!(serde_json::to_string(&report).unwrap(), written);
 }
 
 /// A new machine ends the pause since slot 1, claims the present slot and stops. The founder takes over from

@@ -1,13 +1,13 @@
 //! How the committee duty handles QBFT messages, partial signatures and the decided beacon vote.
 
 use qbft::ProcessingMessage;
+use types::failure::FailureReason;
 use types::{MessageId, OperatorId, PartialSignatureMessages, PartialSignatureType, RefusalCode, Slot};
 
 use super::CommitteeRunner;
 use crate::acceptance::ConsensusRunner;
 use crate::bundle;
 use crate::consensus::QbftDecision;
-use crate::reason::FailureReason;
 use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use qbft::ValueCheck;
+use types::failure::FailureReason;
 use types::{Round, Signable, ValidatorDuty};
 
 use super::attestation_data::LocalAttestationData;
@@ -15,7 +16,6 @@ use super::{CommitteeRunner, DecidedBeaconVote};
 use crate::acceptance::ConsensusRunner;
 use crate::collector::SignatureId;
 use crate::consensus::value_from_bytes;
-use crate::reason::FailureReason;
 use crate::refusal::{Refusal, Result};
 use crate::runner::SignTask;
 use crate::step::{Effect, Milestone};

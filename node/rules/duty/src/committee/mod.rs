@@ -50,13 +50,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use qbft::Controller;
+use types::failure::FailureReason;
 use types::{BeaconRole, CommitteeDuty, ValidatorIndex};
 
 use crate::acceptance::ConsensusRunner;
 use crate::answer::WithholdReason;
 use crate::collector::{PartialsCollector, SignatureId};
 use crate::consensus::Consensus;
-use crate::reason::FailureReason;
 use crate::refusal::Refusal;
 use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};

@@ -1,10 +1,10 @@
 //! Ends each validator's attestation or sync committee duty, exactly once, as submitted or failed.
 
+use types::failure::FailureReason;
 use types::{BeaconRole, ValidatorIndex};
 
 use super::{CommitteeRunner, PendingDuty};
 use crate::answer::{SubmitError, WithholdReason};
-use crate::reason::FailureReason;
 use crate::step::{DutyEnd, Effect, Outcome};
 
 impl CommitteeRunner {

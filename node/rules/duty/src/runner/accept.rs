@@ -1,6 +1,7 @@
 //! How a [`Runner`] handles incoming messages, starts or joins QBFT, and handles the decided value.
 
 use qbft::ProcessingMessage;
+use types::failure::FailureReason;
 use types::{
     MessageId, OperatorId, PartialSignatureMessages, PartialSignatureType, QbftMessageType, RefusalCode,
     Round, RunnerRole, Slot,
@@ -9,7 +10,6 @@ use types::{
 use super::{DutySpec, Runner, decided};
 use crate::acceptance::ConsensusRunner;
 use crate::consensus::{QbftDecision, value_from_bytes};
-use crate::reason::FailureReason;
 use crate::refusal::{Refusal, Result};
 use crate::step::{Effect, Milestone};
 use crate::waiting::EarlyMessages;

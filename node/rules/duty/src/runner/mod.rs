@@ -78,12 +78,12 @@ use qbft::Controller;
 use types::beacon::AnyContribution;
 use types::beacon::gloas::payload::BlindedEnvelope;
 use types::beacon::gloas::proposal::OwnPayload;
+use types::failure::FailureReason;
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
 use crate::acceptance::ConsensusRunner;
 use crate::collector::{PartialsCollector, SignatureId};
 use crate::consensus::Consensus;
-use crate::reason::FailureReason;
 use crate::refusal::{Refusal, Result};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};

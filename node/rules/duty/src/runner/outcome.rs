@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use types::failure::{DutyPhase, FailureReason};
 use types::{BeaconRole, ValidatorIndex};
 
 use super::Runner;
 use crate::answer::{SubmitError, WithholdReason};
 use crate::collector::SignatureId;
-use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
 use crate::step::{DutyEnd, Effect, Outcome, Stage};
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use types::failure::FailureReason;
 use types::{
     Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode, Signable, ValidatorDuty,
 };
@@ -17,7 +18,6 @@ use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
-use crate::reason::FailureReason;
 use crate::recombine::RecombineResult;
 use crate::refusal::Result;
 use crate::step::{Effect, Milestone, Stage};

@@ -1,5 +1,6 @@
 //! Signs, recombines and submits a payload attestation or proposer preferences.
 
+use types::failure::FailureReason;
 use types::{
     BeaconRole, MsgType, PartialSignatureType, RefusalCode, Signable, SignatureBytes, SignedSsvMessage,
 };
@@ -9,7 +10,6 @@ use crate::acceptance::validate_message;
 use crate::answer::{SubmitError, WithholdReason};
 use crate::bundle;
 use crate::collector::SignatureId;
-use crate::reason::FailureReason;
 use crate::recombine::RecombineResult;
 use crate::refusal::{Refusal, Result};
 use crate::runner::{ShareSignRequest, SignTask, SignedDutyMessage, Submission};

@@ -143,5 +143,5 @@ fn the_sentence_names_validators_operators_and_owners() {
         "02".repeat(20)
     );
     assert_eq!(dead.to_string(), expected);
-    assert!(State::ALL.into_iter().all(|state| State::parse(state.name()) == Some(state)));
+    assert!(State::ALL.into_iter().all(|state| State::from_name(state.name()) == Some(state)));
 }

@@ -1,30 +1,32 @@
 //! Causes of a node's problems, and its free disk space.
 
+use health::{Code, Fault, Stops, Urgency};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
 
 /// One obstacle or note. TROUBLESHOOTING.md lists the codes; later versions add some.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Cause {
     /// Its kind, such as `beacon_unavailable`. Stable: compare this, not the sentence.
-    pub code: String,
+    pub code: Open<Code>,
     /// What is the matter, for people. The wording may change.
     pub sentence: String,
     /// What to do.
     pub remedy: String,
     /// Who has to act: `this_machine`, `beacon_node`, `execution_client`, `signer`, `relay`, `network`,
     /// `other_operators`, `owner`, `etcd`, `chain`, `nobody` or `not_known`.
-    pub fault: String,
+    pub fault: Open<Fault>,
     /// What it stops at worst: `nothing`, `records`, `some_duties`, `signing` (attestations and blocks),
     /// `all_duties` or `failover`.
-    pub stops: String,
+    pub stops: Open<Stops>,
     /// How soon a person has to look if it lasts: `page`, `ticket` or `none`.
-    pub urgency: String,
+    pub urgency: Open<Urgency>,
     /// Whether it makes the node not ready; otherwise it is a note.
     pub is_obstacle: bool,
     /// The code of the root cause that it follows from, which stands earlier in the list; null for a root
     /// cause.
-    pub explained_by: Option<String>,
+    pub explained_by: Option<Open<Code>>,
     /// What to show under that root cause: the sentence, without advice that would mislead there. Null for a
     /// root cause.
     pub consequence: Option<String>,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 /// One entry of `proposals.owners`. A setting that is null is that of `[proposals]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
 pub struct OwnerRules {
     /// The owner, 0x-hex.
     pub owner: String,

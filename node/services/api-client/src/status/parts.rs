@@ -1,7 +1,13 @@
 //! Status sections for beacon nodes, forks, health, guards, the signer and the standby group.
 
+use health::Code;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::failure::FailureReason;
+use types::status::{ForkProblemKind, SignerKind};
+
+pub use types::status::Standing;
 
 /// One of `beacon.urls`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,30 +38,9 @@ pub struct BeaconNode {
     pub standing: Standing,
     /// The requests that the beacon node keeps failing although it reports that it is synced, such as
     /// `attestation_data`; `events` if it announces no blocks.
-    #[serde(default)]
     pub unanswered: Vec<String>,
     /// The smoothed response time of small requests, in microseconds.
     pub latency_micros: Option<u64>,
-}
-
-types::named_enum! {
-    /// How a beacon node's chain compares with the one that duties follow.
-    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-    #[serde(rename_all = "snake_case")]
-    pub enum Standing {
-        /// It has every block before the current slot.
-        InStep => "in_step",
-        /// It lacks blocks that another beacon node has.
-        Behind => "behind",
-        /// It follows another branch, and is not used.
-        OtherBranch => "other_branch",
-        /// Its chain could not be compared with that of the beacon node before it, and it is not used.
-        Unconfirmed => "unconfirmed",
-        /// It is down, syncing or optimistic, or gives no attestation data.
-        #[default]
-        #[serde(other)]
-        Unknown => "unknown",
-    }
 }
 
 types::named_enum! {
@@ -87,9 +72,9 @@ pub struct Fork {
     pub begins_at: u64,
     /// The fork's start time, as a date.
     pub date: String,
-    /// `unknown` to this version, `nodes_differ` (the beacon nodes disagree), or `changed` since the node
-    /// started.
-    pub problem: String,
+    /// `unknown` to this version, `node_left_out` (some beacon nodes lack it), `nodes_differ` (the beacon
+    /// nodes disagree), or `changed` since the node started.
+    pub problem: Open<ForkProblemKind>,
     /// What is wrong and what to do, as text.
     pub detail: String,
     /// Whether this fork makes the node not ready.
@@ -107,7 +92,7 @@ pub struct Results {
     /// Duties that failed or were late because of other operators.
     pub failed_elsewhere: u64,
     /// The most common reason for local failures while the node is failing, as named in `/v1/reasons`.
-    pub reason: Option<String>,
+    pub reason: Option<Open<FailureReason>>,
     /// Whether the node is not ready because too many duties fail locally.
     pub is_failing: bool,
 }
@@ -152,22 +137,25 @@ impl Safety {
 /// The slashing brake.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SlashingBrake {
-    /// How a new brake ends (`safety.slashing_brake_release`); null if the node is too old to say.
-    pub release: Option<BrakeRelease>,
+    /// How a new brake ends (`safety.slashing_brake_release`): `automatic` after a pause, or `manual` by
+    /// `capstan release-brake`.
+    pub release: Open<BrakeRelease>,
     /// The owners for whom this node signs no attestations or blocks.
     pub stopped: Vec<StoppedOwner>,
     /// Validators whose slashing or double vote a beacon node reports, without proof. They engage no brake.
     pub unconfirmed: Vec<String>,
 }
 
-/// How the slashing brake ends: `automatic` after a pause, or `manual` by `capstan release-brake`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum BrakeRelease {
-    /// The owner's validators pause for two epochs, and the silent ones resume by themselves.
-    Automatic,
-    /// The owner's validators stop until `capstan release-brake`.
-    Manual,
+types::named_enum! {
+    /// How the slashing brake ends.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum BrakeRelease {
+        /// The owner's validators pause for two epochs, and the silent ones resume by themselves.
+        Automatic => "automatic",
+        /// The owner's validators stop until `capstan release-brake`.
+        Manual => "manual",
+    }
 }
 
 /// An owner whose brake is engaged.
@@ -178,7 +166,6 @@ pub struct StoppedOwner {
     /// The public keys of the validators whose slashing engaged the brake.
     pub slashed: Vec<String>,
     /// The public keys of the validators whose double vote engaged the brake. They were not slashed.
-    #[serde(default)]
     pub double_voted: Vec<String>,
     /// How many validators the owner has on this node.
     pub validators: usize,
@@ -250,7 +237,7 @@ pub struct RegistrationDifference {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Signer {
     /// `capstan` or `web3signer`.
-    pub kind: String,
+    pub kind: Open<SignerKind>,
     /// The signer's address.
     pub address: String,
     /// The signer's version, if reported.
@@ -313,6 +300,6 @@ pub struct StandbyMachine {
     pub is_active: bool,
     /// Why the machine cannot become active; empty if it is eligible.
     pub not_eligible_because: Vec<String>,
-    /// The code of each entry of `not_eligible_because`; empty for a machine that runs an older version.
-    pub not_eligible_codes: Vec<String>,
+    /// The code of each entry of `not_eligible_because`, in the same order.
+    pub not_eligible_codes: Vec<Open<Code>>,
 }

@@ -14,56 +14,9 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use types::{Epoch, PublicKeyBytes, Root, ValidatorIndex};
 
+pub use types::status::ValidatorStatus;
+
 const PATH: &str = "/eth/v1/beacon/states/head/validators";
-
-/// Status of a validator (beacon-APIs `ValidatorStatus`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum ValidatorStatus {
-    /// Deposited, not yet eligible.
-    PendingInitialized,
-    /// Waiting for activation.
-    PendingQueued,
-    /// Active.
-    ActiveOngoing,
-    /// Active until its exit epoch.
-    ActiveExiting,
-    /// Slashed and exiting.
-    ActiveSlashed,
-    /// Out.
-    ExitedUnslashed,
-    /// Exited, and slashed.
-    ExitedSlashed,
-    /// Exited and withdrawable.
-    WithdrawalPossible,
-    /// Withdrawn.
-    WithdrawalDone,
-    /// An unknown status; the validator gets no duties.
-    Unrecognised,
-}
-
-impl ValidatorStatus {
-    const NAMES: [(Self, &'static str); 9] = [
-        (Self::PendingInitialized, "pending_initialized"),
-        (Self::PendingQueued, "pending_queued"),
-        (Self::ActiveOngoing, "active_ongoing"),
-        (Self::ActiveExiting, "active_exiting"),
-        (Self::ActiveSlashed, "active_slashed"),
-        (Self::ExitedUnslashed, "exited_unslashed"),
-        (Self::ExitedSlashed, "exited_slashed"),
-        (Self::WithdrawalPossible, "withdrawal_possible"),
-        (Self::WithdrawalDone, "withdrawal_done"),
-    ];
-
-    fn read(text: &str) -> Self {
-        Self::NAMES.iter().find(|(_, name)| *name == text).map_or(Self::Unrecognised, |(status, _)| *status)
-    }
-
-    /// Its name in the Beacon API.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        Self::NAMES.iter().find(|(status, _)| *status == self).map_or("unknown", |(_, name)| name)
-    }
-}
 
 /// One validator at the head state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -16,6 +16,7 @@ use common::time::unix_seconds;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use types::rules::BeaconSpec;
+use types::status::ForkProblemKind;
 use types::{BeaconFork, Epoch, Slot};
 
 use crate::http::error::NodeName;
@@ -131,14 +132,14 @@ pub enum ForkProblem {
 }
 
 impl ForkProblem {
-    /// The name used in the status and in metrics.
+    /// The problem without its details, for the status and metrics.
     #[must_use]
-    pub const fn name(&self) -> &'static str {
+    pub const fn kind(&self) -> ForkProblemKind {
         match self {
-            Self::Unknown => "unknown",
-            Self::NodeLeftOut { .. } => "node_left_out",
-            Self::NodesDiffer { .. } => "nodes_differ",
-            Self::Changed { .. } => "changed",
+            Self::Unknown => ForkProblemKind::Unknown,
+            Self::NodeLeftOut { .. } => ForkProblemKind::NodeLeftOut,
+            Self::NodesDiffer { .. } => ForkProblemKind::NodesDiffer,
+            Self::Changed { .. } => ForkProblemKind::Changed,
         }
     }
 }

@@ -7,6 +7,7 @@ use journal::{BlockFault, Committer, DutyRecord, DutyRole, LogError, Outcome};
 use registry::ValidatorSet;
 use store::{Batch, JournalTable};
 use tokio::sync::watch;
+use types::failure::{DutyPhase, FailureReason, Warning};
 
 use super::OpenProposal;
 use crate::event::{FinalAt, Stored};
@@ -14,19 +15,14 @@ use crate::facts::{Duty, Fact, LostPayload, MissedDuty, Proposal, WrongBlock};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-/// The ledger's warning for an orphaned block.
-const NOT_CANONICAL: &str = "not_canonical";
-
 /// Adds events to the commits of a [`journal::DutyLog`].
 pub struct DutyEvents {
     /// The log in the same journal.
     pub log: EventLog,
     /// Used to look up the owners.
     pub sets: watch::Receiver<Arc<ValidatorSet>>,
-    /// The names of the warnings which say that a submitted duty did not reach the chain.
-    pub lost: Vec<&'static str>,
     /// A failure reason to ignore, such as an observer's shutdown.
-    pub harmless: Option<&'static str>,
+    pub harmless: Option<FailureReason>,
 }
 
 impl Committer for DutyEvents {
@@ -55,23 +51,21 @@ pub(super) fn missed_proposal(duty: Stored) -> Stored {
 
 /// Whether a signed builder registration failed at submission. It is retried, and the relay's state shows the
 /// outage.
-fn waits_for_relay(role: DutyRole, reason: &str) -> bool {
-    role == DutyRole::ValidatorRegistration && reason.starts_with("submission_")
+fn waits_for_relay(role: DutyRole, reason: FailureReason) -> bool {
+    role == DutyRole::ValidatorRegistration && reason.phase() == DutyPhase::Submission
 }
 
 impl DutyEvents {
     fn report(&self, transaction: &mut Transaction<'_>, record: &DutyRecord) -> Result<(), EventsError> {
         let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
         self.report_faults(transaction, record)?;
+        let is_harmless = |reason| Some(reason) == self.harmless || waits_for_relay(role, reason);
+        let mut lost = [Warning::NotIncluded, Warning::NotCanonical].into_iter();
         let missed = match record.outcome {
             Outcome::Running | Outcome::NotSelected => return Ok(()),
-            Outcome::Failed => record
-                .reason
-                .as_ref()
-                .filter(|reason| Some(reason.as_str()) != self.harmless && !waits_for_relay(role, reason)),
-            Outcome::Submitted => {
-                record.warnings.iter().find(|warning| self.lost.contains(&warning.as_str()))
-            }
+            Outcome::Failed if record.failure().is_some_and(is_harmless) => None,
+            Outcome::Failed => record.reason.as_deref(),
+            Outcome::Submitted => lost.find(|warning| record.has_warning(*warning)).map(Warning::name),
         };
         if (role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted) {
             let block = record.block.as_deref();
@@ -86,7 +80,7 @@ impl DutyEvents {
             let (time, key) = (event.time, OpenProposal::key(&id));
             // The block is older than its record, so it is final once a block of this time is.
             if transaction.append(&Stored { final_at: Some(FinalAt::Time(time)), ..event })? {
-                let missed = self.missed(record, NOT_CANONICAL)?;
+                let missed = self.missed(record, Warning::NotCanonical.name())?;
                 transaction.put(
                     JournalTable::States,
                     &key,

@@ -7,6 +7,7 @@ use std::time::SystemTime;
 use journal::{DutyRecord, DutyRole, Outcome};
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
+use types::failure::FailureReason;
 use types::{Epoch, Slot};
 
 use crate::facts::{Fact, Interruption};
@@ -14,8 +15,6 @@ use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
 const LAST_VOTE: &[u8] = b"last-vote";
-/// Failure reason set at startup on duties that the previous run left open.
-const NODE_STOPPED: &str = "node_stopped";
 
 #[derive(Serialize, Deserialize)]
 struct LastVote {
@@ -36,7 +35,7 @@ impl EventLog {
         let is_new_vote = |record: &&DutyRecord| {
             matches!(record.role, DutyRole::Attester | DutyRole::SyncCommittee)
                 && record.outcome != Outcome::Running
-                && record.reason.as_deref() != Some(NODE_STOPPED)
+                && record.failure() != Some(FailureReason::NodeStopped)
                 && last.as_ref().is_none_or(|last| last.slot < record.slot)
         };
         let votes: BTreeMap<_, _> =

@@ -22,8 +22,11 @@ fn record(slot: u64, role: &str, outcome: &str) -> DutyRecord {
 
 fn duty_log(journal: &Journal) -> DutyLog {
     let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
-    let events =
-        DutyEvents { log: journal.log.clone(), sets, lost: vec!["not_canonical"], harmless: Some("unseen") };
+    let events = DutyEvents {
+        log: journal.log.clone(),
+        sets,
+        harmless: Some(types::failure::FailureReason::NeverStarted),
+    };
     DutyLog::new(Arc::clone(&journal.db)).committed_by(Arc::new(events))
 }
 
@@ -183,7 +186,9 @@ fn a_duty_and_its_event_are_one_commit() {
     duties
         .close_open(|left| (left.outcome, left.reason) = (Outcome::Failed, Some("node_stopped".into())))
         .unwrap();
-    duties.write([&DutyRecord { reason: Some("unseen".into()), ..record(7, "attester", "failed") }]).unwrap();
+    duties
+        .write([&DutyRecord { reason: Some("never_started".into()), ..record(7, "attester", "failed") }])
+        .unwrap();
     block.warnings.push("not_canonical".into());
     duties.write([&block]).unwrap();
     duties.write([&block]).unwrap();

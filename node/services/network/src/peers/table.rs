@@ -14,28 +14,10 @@ use crate::handshake::info::NodeInfo;
 use crate::subnets::SubnetBits;
 use crate::topic::Topic;
 
+pub use types::status::Direction;
+
 /// Max disconnected peers remembered.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(256).unwrap();
-
-/// Who opened the connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
-    /// The peer dialled us.
-    Inbound,
-    /// We dialled the peer.
-    Outbound,
-}
-
-impl Direction {
-    /// Its label.
-    #[must_use]
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Inbound => "inbound",
-            Self::Outbound => "outbound",
-        }
-    }
-}
 
 /// A peer's connection state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

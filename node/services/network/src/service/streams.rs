@@ -36,7 +36,7 @@ impl Service {
         }
         drop(router);
         for (peer, missing) in overdue {
-            info!(%peer, missing = missing.label(), "peer has no gossip stream: closing the connection to dial again");
+            info!(%peer, missing = missing.name(), "peer has no gossip stream: closing the connection to dial again");
             self.disconnect(peer, DisconnectReason::NoStream);
         }
     }

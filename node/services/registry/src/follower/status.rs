@@ -14,6 +14,8 @@ use crate::storage::basis::Basis;
 use crate::storage::moves::Move;
 use crate::storage::origin::Origin;
 
+pub use types::status::AuditState;
+
 /// What keeps the registry from following the chain.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
@@ -119,32 +121,6 @@ pub struct Completeness {
     pub has_other_rules: bool,
     /// Blocks that were read under another time of the fork Glamsterdam cannot be read again.
     pub lacks_fork_blocks: bool,
-}
-
-types::named_enum! {
-    /// Whether a resync of the history is running.
-    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-    pub enum AuditState {
-        /// Throttled.
-        #[default]
-        Running => "running",
-        /// Unthrottled: duties wait for it, or the live registry lacks events.
-        Unpaced => "unpaced",
-        /// The operator has turned it off.
-        Off => "off",
-        /// It needs a hosted client, and the operator has not opted in.
-        Unasked => "unasked",
-        /// No client has the old blocks.
-        NoHistory => "no_history",
-    }
-}
-
-impl AuditState {
-    /// Whether only the setting blocks the resync.
-    #[must_use]
-    pub const fn is_withheld(self) -> bool {
-        matches!(self, Self::Off | Self::Unasked)
-    }
 }
 
 /// Progress of a history resync: the verification after a first start, or a checkpoint's audit.

@@ -7,33 +7,17 @@
 //! quickly as on any first start, and replaces it; a second resync then verifies it against the headers.
 
 use execution::BlockRef;
-use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
 use types::Root;
 
 use crate::error::RegistryError;
 
+pub use types::status::Finding;
+
 /// Key in the binding table: number, hash and digest of the snapshot's block, and the verification result.
 const ORIGIN: &[u8] = b"snapshot";
 /// Key in the binding table: number, hash and digest of the milestone block.
 const MILESTONE: &[u8] = b"milestone";
-
-types::named_enum! {
-    /// Result of checking a snapshot or checkpoint against history.
-    /// A variant is stored as its position, so new ones go last.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-    #[serde(rename_all = "snake_case")]
-    pub enum Finding {
-        /// Not checked yet.
-        Unread => "unread",
-        /// The state at its block matches.
-        Same => "same",
-        /// Its block is not in the chain: it was reorged, or never existed.
-        OtherBlock => "other_block",
-        /// The state at its block differs.
-        OtherState => "other_state",
-    }
-}
 
 /// A block, and the digest of the state there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -240,7 +240,7 @@ mod tests {
             withdrawal_credentials[0] = COMPOUNDING;
             let validator = StakedValidator {
                 index: public_key.0[0].into(),
-                status: "active_ongoing".to_owned(),
+                status: "active_ongoing".into(),
                 withdrawal_credentials,
                 effective_balance: 40 * ETHER,
                 balance: 40 * ETHER,

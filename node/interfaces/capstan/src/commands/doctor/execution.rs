@@ -8,7 +8,7 @@ use registry::{Probe, ProbeError, Timing};
 use types::NetworkRules;
 use url::Url;
 
-use super::report::{Finding, Grade, millis};
+use super::report::{Finding, Grade, Topic, millis};
 use super::{Scope, habits};
 use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::Exit;
@@ -81,7 +81,7 @@ async fn check_one(
     if *lags {
         return vec![
             sync.because(Reason::ExecutionBehind { detail }),
-            Grade::Skipped.of("execution history", name, "let the client sync"),
+            Grade::Skipped.of(Topic::ExecutionHistory.name(), name, "let the client sync"),
         ];
     }
     let history = history(&client, rules, if_pruned).await;
@@ -108,7 +108,7 @@ async fn check_one(
 }
 
 async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Finding {
-    let (what, name, first) = ("execution history", &client.name, rules.deploy_block);
+    let (what, name, first) = (Topic::ExecutionHistory.name(), &client.name, rules.deploy_block);
     let read = match client.oldest_block(rules).await {
         Ok(oldest) if oldest > first => {
             let detail = format!(

@@ -23,7 +23,7 @@ pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
     let full = space.iter().find(|found| matches!(found.reason, Some(Reason::DiskFull { .. })));
     let speed = disk_speed(disk).unwrap_or_else(|error| {
         let untested = Grade::Skipped.of("disk speed", error, "run this as the node's user");
-        untested.explained_by(full.and_then(|found| found.code.as_deref()))
+        untested.explained_by(full.and_then(|found| found.code.as_ref()))
     });
     [setup::data_folder(data_dir), speed]
         .into_iter()
@@ -98,7 +98,7 @@ mod tests {
                 disk_space(Disk { path: "data".into(), space, holds_data: true, holds_history: true });
             (found.grade, found.code)
         });
-        let (full, low) = (Some("disk_full".to_owned()), Some("disk_low".to_owned()));
+        let (full, low) = (Some("disk_full".into()), Some("disk_low".into()));
         assert_eq!(
             found,
             [(Grade::Failed, full), (Grade::Warning, low), (Grade::Warning, None), (Grade::Ok, None)]

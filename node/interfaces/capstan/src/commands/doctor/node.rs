@@ -5,7 +5,7 @@ use api::{Cause, Status};
 use health::{Code, Fault, Reason, Urgency};
 
 use super::processor::ADVICE;
-use super::report::{Finding, Grade};
+use super::report::{Finding, Grade, Topic};
 use crate::commands::causes::{is_obstructing, message, roots};
 
 const NOTE: &str = "this does not affect readiness";
@@ -29,7 +29,9 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     // The node's causes explain unready shares.
     let api::ValidatorsStatus { ready, mine, .. } = status.validators;
     let ready = ready.saturating_sub(status.safety.held());
-    findings.extend((ready > 0).then(|| Grade::Ok.of("shares", format!("{ready} of {mine} can sign"), "")));
+    findings.extend(
+        (ready > 0).then(|| Grade::Ok.of(Topic::Shares.name(), format!("{ready} of {mine} can sign"), "")),
+    );
     let all = &status.causes;
     let is_note =
         |cause: &&Cause| !cause.is_obstacle && (cause.explained_by.is_some() || !is_obstructing(cause, all));
@@ -39,7 +41,8 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
 
 /// Readiness, by root causes.
 fn readiness(status: &Status) -> Finding {
-    let (what, all) = ("node", &status.causes);
+    let what = Topic::Node.name();
+    let all = &status.causes;
     if status.ready {
         return Grade::Ok.of(what, "ready", "");
     }
@@ -54,7 +57,7 @@ fn readiness(status: &Status) -> Finding {
 
 /// Reports a note. A harmless one, such as having no validators yet, is no warning.
 fn note(cause: &Cause) -> Finding {
-    let is_harmless = cause.fault == Fault::Nobody.name() && cause.urgency == Urgency::None.name();
+    let is_harmless = cause.fault == Fault::Nobody && cause.urgency == Urgency::None;
     with_remedy(Grade::Warning.when(!is_harmless).of("note", message(cause), NOTE), cause)
 }
 
@@ -95,7 +98,7 @@ mod tests {
         let status = status_with(full_disk());
         assert!(status.not_ready_because.concat().contains("execution"));
         let found = check(&status);
-        assert_eq!(found[0].code.as_deref(), Some("disk_full"));
+        assert_eq!(found[0].code, Some(Code::DiskFull.into()));
         assert_eq!(found[0].advice.as_deref(), Some(Code::DiskFull.remedy()));
         assert!(found.len() == 2 && !format!("{found:?}").contains("execution"), "{found:?}");
     }

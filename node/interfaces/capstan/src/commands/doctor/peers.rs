@@ -18,13 +18,11 @@ const OPEN_PORTS: &str = "open and forward p2p.tcp_port and p2p.udp_port, check 
 pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> anyhow::Result<Vec<Finding>> {
     let Peers { peers } = node.ask("/v1/peers").await?;
     let Committees { committees, .. } = node.ask("/v1/committees").await?;
-    let connected = || peers.iter().filter(|peer| peer.state == "connected");
+    let connected = || peers.iter().filter(|peer| peer.is_connected());
     let meshed = || connected().filter(|peer| !peer.mesh.is_empty());
-    let mut findings = vec![Grade::Warning.when(connected().count() < 3).of(
-        "peers",
-        summarise_versions(connected()),
-        OPEN_PORTS,
-    )];
+    let of_port = |found| if status.validators.mine == 0 { without_validators(found) } else { found };
+    let few = Grade::Warning.when(connected().count() < 3);
+    let mut findings = vec![of_port(few.of("peers", summarise_versions(connected()), OPEN_PORTS))];
     if status.validators.mine > 0 {
         let detail = format!("on the committees' subnets: {}", summarise_versions(meshed()));
         findings.push(Grade::at_least(meshed().count(), 3, 1).of("committee peers", detail, OPEN_PORTS));
@@ -32,10 +30,7 @@ pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> a
     // For a host name, use the announced IP.
     let stated = || status.peers.addresses.iter().find_map(|address| ip_in(address));
     let external = p2p.external_address.as_ref().and_then(|host| host.ip().or_else(stated));
-    findings.extend([super::committees::check(&committees), reachable(&peers, external)]);
-    if status.validators.mine == 0 {
-        skip_port_findings(&mut findings);
-    }
+    findings.extend([super::committees::check(&committees), of_port(reachable(&peers, external))]);
     let is_alone = connected().next().is_none();
     let coded = |found: Finding| {
         if is_alone && found.code.is_none() { found.with_code(Code::NoPeers) } else { found }
@@ -57,15 +52,14 @@ fn ip_in(multiaddress: &str) -> Option<IpAddr> {
     multiaddress.split('/').nth(2)?.parse().ok()
 }
 
-/// Skips the port findings of a node without validators: it is on no subnet, so a lack of peers proves
+/// Skips a warning about the port of a node without validators: it is on no subnet, so a lack of peers proves
 /// nothing.
-fn skip_port_findings(findings: &mut [Finding]) {
-    for finding in findings.iter_mut().filter(|finding| finding.advice.as_deref() == Some(OPEN_PORTS)) {
-        finding.grade = Grade::Skipped;
-        finding.advice = Some(
-            "peers look for this node only once it has validators; until then, test p2p.tcp_port from another machine".into(),
-        );
+fn without_validators(found: Finding) -> Finding {
+    if found.grade == Grade::Ok {
+        return found;
     }
+    let advice = "peers look for this node only once it has validators; until then, test p2p.tcp_port from another machine";
+    Finding { grade: Grade::Skipped, advice: Some(advice.into()), ..found }
 }
 
 pub(crate) fn summarise_versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
@@ -82,7 +76,7 @@ pub(crate) fn summarise_versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> S
 /// Checks that an inbound peer proves the TCP port open. A peer with a private address counts only if our
 /// external address is private too.
 pub(crate) fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
-    let inbound: Vec<_> = peers.iter().filter(|peer| peer.direction.as_deref() == Some("inbound")).collect();
+    let inbound: Vec<_> = peers.iter().filter(|peer| peer.is_inbound()).collect();
     let address = |peer: &&Peer| ip_in(peer.address.as_ref()?);
     let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();
     let is_proven = public > 0 || (!inbound.is_empty() && external.is_some_and(is_private));

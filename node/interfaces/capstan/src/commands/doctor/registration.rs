@@ -6,10 +6,10 @@ use health::Reason;
 use staking::chain::{ChainError, OperatorTerms, Registry};
 use types::{NetworkRules, OperatorId};
 
-use super::report::{Finding, Grade};
+use super::report::{Finding, Grade, Topic};
 use crate::output::Output;
 
-const WHAT: &str = "registration";
+const WHAT: &str = Topic::Registration.name();
 
 /// The operator's state in the contract.
 pub(super) enum Lookup {

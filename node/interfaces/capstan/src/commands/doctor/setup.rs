@@ -171,12 +171,13 @@ pub(super) async fn probe_reachability(config: &NodeConfig) -> Vec<daemon::reach
 
 pub(super) fn check_ports(config: &NodeConfig) -> Vec<Finding> {
     let taken = |what, key: &str, address: SocketAddr, result: std::io::Result<()>| {
+        let is_port_taken = result.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse);
         let found = result.map(|()| format!("{address} is free"));
         let found = found.map_err(|error| format!("cannot listen on {address}: {error}"));
         let mut finding = Grade::Failed.on_error(what, found, "");
         let advice = format!("change {key}, or stop the process that uses the port (possibly this node)");
         finding.advice = finding.advice.map(|_| advice.into());
-        finding
+        Finding { is_port_taken, ..finding }
     };
     let tcp = SocketAddr::new(config.p2p.listen, config.p2p.tcp_port);
     let udp = SocketAddr::new(config.p2p.listen, config.p2p.udp_port);

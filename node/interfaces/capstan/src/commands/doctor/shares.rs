@@ -10,9 +10,9 @@ use daemon::rehearsal::Rehearsal;
 use registry::{Rehearsed, ShareFault};
 
 use super::registration::Lookup;
-use super::report::{Finding, Grade};
+use super::report::{Finding, Grade, Topic};
 
-const WHAT: &str = "shares";
+const WHAT: &str = Topic::Shares.name();
 const ADVICE: &str = "if another node signs for this operator now, keep it running until this is fixed: see CHECKPOINTS.md in the manual";
 const AFTER_READING: &str =
     "from the epoch after the contract is read, which takes minutes on a public network";

@@ -62,7 +62,7 @@ pub(super) async fn check(
             );
             grade
                 .of("standby", detail, "`capstan status` lists the machines and why they are not eligible")
-                .explained_by(of_etcd.as_deref())
+                .explained_by(of_etcd.as_ref())
         }
         None => Grade::Skipped.of(
             "standby",

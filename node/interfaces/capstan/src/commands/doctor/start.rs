@@ -18,7 +18,7 @@ use store::StoreError;
 use types::NetworkRules;
 use url::Url;
 
-use super::report::{Finding, Grade};
+use super::report::{Finding, Grade, Topic};
 use super::{habits, registration, shares};
 use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::Exit;
@@ -110,7 +110,8 @@ async fn forecast(
         Logs::Kept { head } => start.by_logs(head).await,
         Logs::Pruned(found) => start.without_logs(found),
         Logs::NotKnown(why) => {
-            let unknown = Grade::Skipped.of("execution history", why, "fix the execution client first");
+            let unknown =
+                Grade::Skipped.of(Topic::ExecutionHistory.name(), why, "fix the execution client first");
             start.without_logs(unknown.with_exit(Exit::Failed))
         }
     };
@@ -184,7 +185,11 @@ pub(crate) async fn logs_from(next: u64, config: &NodeConfig, rules: &NetworkRul
     }
     match silent {
         Some(why) => Logs::NotKnown(format!("{detail}; {why}")),
-        None => Logs::Pruned(Grade::Failed.of("execution history", detail, client.advice_on_history().await)),
+        None => Logs::Pruned(Grade::Failed.of(
+            Topic::ExecutionHistory.name(),
+            detail,
+            client.advice_on_history().await,
+        )),
     }
 }
 
@@ -199,7 +204,9 @@ struct StartupCheck<'a> {
 impl StartupCheck<'_> {
     fn without_logs(&self, history: Finding) -> StartupForecast {
         let found = |_| match history.grade {
-            Grade::Failed => Grade::Failed.of("shares", "no share would sign", "see `execution history`"),
+            Grade::Failed => {
+                Grade::Failed.of(Topic::Shares.name(), "no share would sign", "see `execution history`")
+            }
             Grade::Ok | Grade::Skipped | Grade::Warning => shares::not_known("no execution client tells"),
         };
         StartupForecast {
@@ -253,7 +260,7 @@ impl StartupCheck<'_> {
                 let shares = keys.map(|_| shares::not_known(cause));
                 return StartupForecast {
                     findings: std::iter::once(rejected_checkpoint_finding(&why)).chain(shares).collect(),
-                    registration: keys.map(|_| Grade::Skipped.of("registration", cause, advice)),
+                    registration: keys.map(|_| Grade::Skipped.of(Topic::Registration.name(), cause, advice)),
                     ..StartupForecast::default()
                 };
             }

@@ -5,6 +5,7 @@ use anyhow::Context;
 use common::words::plural;
 use daemon::control::Request;
 use daemon::databases::open_history_copy;
+use types::status::SignerKind;
 use vault::HistoryBackup;
 use vault::interchange::{self, Interchange, ShareReport};
 
@@ -52,15 +53,15 @@ pub(super) async fn collect(subject: &ReportSource, configuration: &Configuratio
 
 /// Notes on signing history kept elsewhere.
 fn other_history_notes(configuration: &Configuration, status: Option<&api::Status>) -> Vec<String> {
-    let signer = status.and_then(|status| status.signer.as_ref()).map(|signer| signer.kind.as_str());
+    let signer = status.and_then(|status| status.signer.as_ref()).and_then(|signer| signer.kind.known());
     let has_signer = ["signer.address", "signer.socket"].iter().any(|key| configuration.is_set(key));
     let notes = [
         (
-            has_signer || signer == Some("capstan"),
+            has_signer || signer == Some(SignerKind::Capstan),
             "this is the node's history; the remote signer's own is not here: run `capstan report --data-dir` on its directory",
         ),
         (
-            configuration.is_set("signer.web3signer_url") || signer == Some("web3signer"),
+            configuration.is_set("signer.web3signer_url") || signer == Some(SignerKind::Web3signer),
             "this is the node's history; web3signer's own is not here: export it with `web3signer eth2 export`",
         ),
         (

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use daemon::config::{Key, Kind};
-use daemon::describe::Setting;
+use daemon::describe::{Setting, is_withheld};
 use serde_json::Value;
 
 use crate::commands::pseudonyms::Pseudonyms;
@@ -14,8 +14,8 @@ const FREE_TEXTS: [&str; 3] = ["proposals.graffiti", "standby.name", "traces.ser
 
 /// Adds the hosts, paths and names in a setting's value.
 pub(super) fn add_setting(names: &mut Pseudonyms, key: &str, value: &str) {
-    let Some(key) = Key::find(key).filter(|_| !value.starts_with("(not shown")) else { return };
-    let items = value.split(", ");
+    let Some(key) = Key::find(key).filter(|_| !is_withheld(value)) else { return };
+    let items = value.split(", ").filter(|item| !is_withheld(item));
     match key.kind {
         Kind::Path => names.add_path(Path::new(value)),
         Kind::Host | Kind::Hosts => items.for_each(|host| names.add_host(host)),
@@ -95,6 +95,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_host_is_hidden_also_behind_an_item_that_is_withheld() {
+        let mut names = Pseudonyms::default();
+        let sources = "(not shown: no such file), https://attic.example";
+        add_setting(&mut names, "checkpoint.sources", sources);
+        let hidden = names.hide(sources);
+        assert!(hidden.starts_with("(not shown: no such file), ") && !hidden.contains("attic"), "{hidden}");
+    }
 
     #[test]
     fn an_answer_loses_graffiti_and_names() {

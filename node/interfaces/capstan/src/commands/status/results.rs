@@ -3,10 +3,12 @@
 
 use std::fmt;
 
-use api::{Earned, Inclusion, Status, SyncPeriod};
+use api::{CommitteeGroup, Earned, Inclusion, Status, SyncPeriod};
 use common::time::iso8601;
 use common::words::{by_count, listed};
+use health::committee::State;
 use staking::chain::Asset;
+use types::Open;
 
 /// How many validators of a sync committee are named; `--json` has all.
 const MAX_NAMED: usize = 16;
@@ -63,9 +65,9 @@ fn seats(SyncPeriod { from_slot, to_slot, validators }: &SyncPeriod, status: &St
 }
 
 fn committees(status: &Status) -> Option<String> {
-    let part = |(state, count): (&String, &usize)| match state.as_str() {
-        "unknown" => format!("{count} NOT KNOWN YET"),
-        state => format!("{count} {state}"),
+    let part = |(group, count): (&Open<CommitteeGroup>, &usize)| match group.known() {
+        Some(CommitteeGroup::State(State::Unknown)) => format!("{count} NOT KNOWN YET"),
+        Some(_) | None => format!("{count} {group}"),
     };
     let parts: Vec<_> = status.committees.iter().map(part).collect();
     (!parts.is_empty()).then(|| parts.join(", "))
@@ -107,7 +109,7 @@ mod tests {
             Inclusion { role, included: 2, missed: 17, validators: vec![4], ..Inclusion::default() },
             Inclusion { role: "proposer".into(), included: 3, without_payload: 1, ..Inclusion::default() },
         ];
-        status.committees = [("unknown".to_owned(), 1), ("working".to_owned(), 2)].into();
+        status.committees = [("unknown".into(), 1), ("working".into(), 2)].into();
         let earned = |(asset, amount): (&str, &str)| Earned { asset: asset.into(), amount: amount.into() };
         let amounts = [("ETH", "1500000000000000"), ("SSV", "0")].map(earned).into();
         status.operator.earnings = Some(api::Earnings { block: 7, amounts });

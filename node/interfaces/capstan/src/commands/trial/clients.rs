@@ -6,7 +6,7 @@ use futures::future::join_all;
 use registry::Timing;
 use types::NetworkRules;
 
-use crate::commands::doctor::report::{Finding, Grade};
+use crate::commands::doctor::report::{Finding, Grade, Topic};
 use crate::commands::doctor::start::{self, Logs};
 use crate::commands::doctor::{Scope, beacon_node, execution, gas_limit, machine};
 
@@ -29,10 +29,11 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
     );
     let has_client = clients.iter().any(|one| one.iter().all(|finding| finding.grade != Grade::Failed));
     let has_beacon_node =
-        beacon_nodes.iter().any(|finding| finding.what == "beacon node" && finding.grade == Grade::Ok);
+        beacon_nodes.iter().any(|finding| finding.is_about(Topic::BeaconNode) && finding.grade == Grade::Ok);
     findings.extend(clients.into_iter().flatten().chain(archives).chain(beacon_nodes).chain([gas_limit]));
-    for found in
-        findings.iter_mut().filter(|found| found.what == "execution history" && found.grade == Grade::Failed)
+    for found in findings
+        .iter_mut()
+        .filter(|found| found.is_about(Topic::ExecutionHistory) && found.grade == Grade::Failed)
     {
         let flags = |advice| format!("{advice} (a trial takes --history-url and --checkpoint)").into();
         found.advice = found.advice.take().map(flags);

@@ -59,7 +59,7 @@ fn a_variable_lists_tables_and_their_secrets_are_not_shown() {
         let loaded = with_variable(&text).unwrap();
         let row = loaded.rows.iter().find(|row| row.key == "proposals.builders").unwrap();
         assert_eq!(row.value, "https://a.example, http://b.example");
-        assert_eq!(row.source, "CAPSTAN__PROPOSALS__BUILDERS");
+        assert_eq!(row.source.name, "CAPSTAN__PROPOSALS__BUILDERS");
         assert!(!format!("{:?}", loaded.config.proposals).contains("hidden"));
     }
     let error = with_variable("[{ url = https://hidden@a.example }]").unwrap_err().to_string();
@@ -266,7 +266,7 @@ fn an_owners_rules_are_the_same_from_a_file_and_from_a_variable() {
     assert_eq!(tables.config.proposals.owners, inline.config.proposals.owners);
     let row = inline.rows.iter().find(|row| row.key == "proposals.owners").unwrap();
     assert_eq!(row.value, format!("{POOL} builder_boost_factor=90 builders=[https://a.example]"));
-    assert_eq!(row.source, "CAPSTAN__PROPOSALS__OWNERS");
+    assert_eq!(row.source.name, "CAPSTAN__PROPOSALS__OWNERS");
 }
 
 #[test]

@@ -16,7 +16,7 @@ use crate::ledger::scope::DutyScope;
 
 /// Adds a warning to a duty's record, unless the record already has it.
 pub(crate) fn add_warning(record: &mut DutyRecord, warning: Warning) {
-    if !record.warnings.iter().any(|name| name == warning.name()) {
+    if !record.has_warning(warning) {
         record.warnings.push(warning.name().to_owned());
     }
 }

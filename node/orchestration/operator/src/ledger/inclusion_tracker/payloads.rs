@@ -202,13 +202,9 @@ fn payload_state(record: &DutyRecord, finding: &Finding<'_>, is_overdue: bool) -
 fn set_warning(record: &mut DutyRecord, warning: Warning, is_set: bool) {
     if !is_set {
         record.warnings.retain(|name| name != warning.name());
-    } else if !has_warning(record, warning) {
+    } else if !record.has_warning(warning) {
         record.warnings.push(warning.name().to_owned());
     }
-}
-
-fn has_warning(record: &DutyRecord, warning: Warning) -> bool {
-    record.warnings.iter().any(|name| name == warning.name())
 }
 
 fn log_change(before: &DutyRecord, record: &DutyRecord) {
@@ -222,7 +218,7 @@ fn log_change(before: &DutyRecord, record: &DutyRecord) {
         (Some(_), None) if record.payload() == Some(PayloadState::Included) => {
             tracing::info!(%slot, %index, "payload restored: after a reorg the next block builds on it");
         }
-        _ if has_warning(record, Warning::NotChecked) && !has_warning(before, Warning::NotChecked) => {
+        _ if record.has_warning(Warning::NotChecked) && !before.has_warning(Warning::NotChecked) => {
             tracing::warn!(%slot, %index, "payload not checked yet: the blocks after ours have not come, or no beacon node gives them");
         }
         _ => {}

@@ -109,7 +109,7 @@ const FULU_SLOT: u64 = 400_000 * 32;
 fn effect(notices: &[ForkNotice]) -> (&'static str, bool, bool) {
     let [notice] = notices else { panic!("{notices:?}") };
     assert!(!notice.forbids(Epoch(399_999)) && !notice.is_urgent_at(FULU_BEGINS - DAY - 1));
-    (notice.problem.name(), notice.forbids(Epoch(400_000)), notice.is_urgent_at(FULU_BEGINS - DAY))
+    (notice.problem.kind().name(), notice.forbids(Epoch(400_000)), notice.is_urgent_at(FULU_BEGINS - DAY))
 }
 
 #[test]

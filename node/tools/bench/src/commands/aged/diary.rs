@@ -35,7 +35,7 @@ impl Diary {
         let journal = Arc::new(JournalDb::open(folder)?);
         let events = EventLog::open(Arc::clone(&journal), rules, retention)?;
         let (_, sets) = tokio::sync::watch::channel(Arc::new(ValidatorSet::empty()));
-        let committer = DutyEvents { log: events.clone(), sets, lost: Vec::new(), harmless: None };
+        let committer = DutyEvents { log: events.clone(), sets, harmless: None };
         let log = DutyLog::new(journal).committed_by(Arc::new(committer));
         Ok(Self { log, events, validators, missed_one_in: MISSED_ONE_IN })
     }

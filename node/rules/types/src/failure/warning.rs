@@ -1,7 +1,9 @@
 //! Warnings about a duty: problems, on the chain or at this node, that are recorded even if the duty
 //! succeeded.
 
-types::named_enum! {
+use super::FailureReason;
+
+crate::named_enum! {
     /// A problem with a duty, such as late inclusion or a wrong head, that is recorded whether or not the
     /// duty succeeded.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -157,8 +159,8 @@ impl Warning {
             Self::UnderObservation => {
                 "Wait: the doppelganger check ends when a committee quorum is seen, or after two epochs without activity. If it does not end although the committee is down, the validator is running elsewhere."
             }
-            Self::AfterMove => crate::FailureReason::HeldAfterMove.advice(),
-            Self::RegistryLag => crate::FailureReason::RegistryTooOld.advice(),
+            Self::AfterMove => FailureReason::HeldAfterMove.advice(),
+            Self::RegistryLag => FailureReason::RegistryTooOld.advice(),
             Self::Braked => {
                 "If the committee still signs, too few of its operators have paused: tell them and the owner. `capstan status` says when the pause ends here."
             }
@@ -184,7 +186,7 @@ mod tests {
         for warning in Warning::ALL {
             assert_eq!(Warning::from_name(warning.name()), Some(warning));
             assert!(warning.description().ends_with('.') && warning.advice().ends_with('.'), "{warning}");
-            assert!(crate::FailureReason::from_name(warning.name()).is_none(), "{warning}");
+            assert!(FailureReason::from_name(warning.name()).is_none(), "{warning}");
         }
         assert_eq!(Warning::from_name("lost"), None);
     }

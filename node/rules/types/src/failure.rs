@@ -1,10 +1,12 @@
 //! Why a duty failed. The same [`FailureReason`] variant names the failure in the stored duty records (the
 //! duty ledger), in metric labels, in tracing spans and in `deploy/manual/REASONS.md`, which is generated
-//! from it. A problem that need not fail the duty is a [`Warning`](crate::Warning) instead.
+//! from it. A problem that need not fail the duty is a [`Warning`] instead.
 
-use crate::step::DutyEnd;
+mod warning;
 
-types::named_enum! {
+pub use self::warning::Warning;
+
+crate::named_enum! {
     /// The phase in which a duty failed. The variants are in chronological order. In stored records, metrics
     /// and documentation, the phase appears under the legacy field name `room`.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -43,7 +45,7 @@ impl DutyPhase {
     }
 }
 
-types::named_enum! {
+crate::named_enum! {
     /// Why a duty failed.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum FailureReason {
@@ -296,15 +298,6 @@ impl FailureReason {
             Self::SubmissionUnanswered => {
                 "Check that your beacon nodes are running and reachable. `capstan status` names each one that fails, and what it does not answer."
             }
-        }
-    }
-}
-
-impl From<Result<(), FailureReason>> for DutyEnd {
-    fn from(result: Result<(), FailureReason>) -> Self {
-        match result {
-            Ok(()) => Self::Submitted,
-            Err(reason) => Self::Failed(reason),
         }
     }
 }
