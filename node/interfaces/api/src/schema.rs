@@ -1,22 +1,24 @@
 //! How published JSON Schemas are written. Generators of clients misread three forms that `schemars` makes,
 //! so each is replaced by one that allows the same values.
 
-use schemars::Schema;
-use schemars::generate::SchemaSettings;
-use schemars::transform::RecursiveTransform;
 use serde_json::{Map, Value, json};
 
-/// Draft 2020-12, in the forms that generators of clients read.
-#[must_use]
-pub fn schema_settings() -> SchemaSettings {
-    SchemaSettings::draft2020_12().with_transform(RecursiveTransform(simplify))
+/// Rewrites all the schemas in a document, which must hold what they refer to.
+pub fn simplify_schemas(document: &mut Value) {
+    let original = document.clone();
+    simplify(document, &original);
 }
 
-fn simplify(schema: &mut Schema) {
-    if let Some(schema) = schema.as_object_mut() {
-        plain_enum(schema);
-        plain_map(schema);
-        extension_as_all_of(schema);
+fn simplify(value: &mut Value, document: &Value) {
+    match value {
+        Value::Object(schema) => {
+            plain_enum(schema);
+            plain_map(schema);
+            plain_extension(schema, document);
+            schema.values_mut().for_each(|inner| simplify(inner, document));
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| simplify(item, document)),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }
 
@@ -59,13 +61,15 @@ fn plain_map(schema: &mut Map<String, Value>) {
     schema.insert("additionalProperties".into(), values);
 }
 
-/// Generators ignore the properties beside a `$ref`, such as the tag of a variant.
-fn extension_as_all_of(schema: &mut Map<String, Value>) {
-    if !schema.contains_key("properties") {
-        return;
+/// Generators ignore the properties beside a `$ref`, such as the tag of a variant. So the properties of the
+/// object that it names are copied in.
+fn plain_extension(schema: &mut Map<String, Value>, document: &Value) {
+    let named = schema.get("$ref").and_then(|name| document.pointer(name.as_str()?.strip_prefix('#')?));
+    let Some(base) = named.filter(|base| base["properties"].is_object()) else { return };
+    let Some(Value::Object(properties)) = schema.get_mut("properties") else { return };
+    properties.extend(base["properties"].as_object().cloned().unwrap_or_default());
+    if let Value::Array(required) = schema.entry("required").or_insert_with(|| json!([])) {
+        required.extend(base["required"].as_array().cloned().unwrap_or_default());
     }
-    let Some(base) = schema.remove("$ref") else { return };
-    let own = ["type", "properties", "required"].into_iter().filter_map(|key| schema.remove_entry(key));
-    let own: Map<_, _> = own.collect();
-    schema.insert("allOf".into(), json!([{ "$ref": base }, own]));
+    schema.remove("$ref");
 }

@@ -63,6 +63,9 @@ fn code_for(cause: &(dyn Error + 'static)) -> Option<ErrorCode> {
         by(cause, |error: &beacon::ConnectError| {
             matches!(error, beacon::ConnectError::Chain(_)).then_some(ErrorCode::WrongNetwork)
         }),
+        by(cause, |error: &beacon::ReplaceError| {
+            matches!(error, beacon::ReplaceError::NotReady(_)).then_some(ErrorCode::BeaconNodeUnavailable)
+        }),
         by(cause, |error: &RulesError| {
             matches!(error, RulesError::SpecMismatch { .. }).then_some(ErrorCode::WrongNetwork)
         }),

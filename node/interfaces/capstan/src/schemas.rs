@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -121,7 +122,7 @@ pub fn schemas() -> BTreeMap<&'static str, Value> {
 }
 
 fn schema_of(command: &str) -> Value {
-    let mut generator = api::schema_settings().for_serialize().into_generator();
+    let mut generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
     let printed = PRINTED.iter().filter(|(_, commands)| commands.contains(&command));
     let mut forms: Vec<_> = printed.map(|(describe, _)| describe(&mut generator)).collect();
     if command == "events" {
@@ -136,10 +137,10 @@ fn schema_of(command: &str) -> Value {
     if !definitions.is_empty() {
         root.insert("$defs".into(), definitions.into());
     }
-    generator.transforms_mut().for_each(|transform| transform.transform(&mut root));
     let mut root = root.to_value();
     root["$schema"] = json!(generator.settings().meta_schema);
     root["title"] = json!(format!("capstan {command}"));
+    api::simplify_schemas(&mut root);
     root.sort_all_objects();
     root
 }

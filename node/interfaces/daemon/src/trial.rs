@@ -78,7 +78,7 @@ pub async fn run(order: &Order, layers: Layers, loaded: Loaded, out: impl Report
         stop.cancel();
         seen
     };
-    let node = wire::run(starting, setup, reloader, hangups, |_| 1);
+    let node = wire::run(starting, setup, reloader, hangups, |_| (1, api_client::ErrorCode::Failed));
     let (ended, mut seen) = tokio::join!(Box::pin(node), Box::pin(watch));
     seen.failure = ended.err().map(|error| format!("{error:#}")).or(seen.failure);
     Ok(seen)

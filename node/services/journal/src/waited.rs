@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 const STEPS: u64 = 8;
 
 /// Something that a node waits for, besides other operators.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Party {
     /// Its beacon nodes.
@@ -29,7 +29,7 @@ impl Party {
 }
 
 /// A measured wait.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Wait {
     /// The dependency.
     pub party: Party,

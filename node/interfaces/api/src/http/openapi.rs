@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use crate::http::answer::{Answer, Refusal, json_response};
 use crate::probes::is_probe;
-use crate::schema::schema_settings;
+use crate::schema::simplify_schemas;
 
 pub(crate) struct Document {
     /// Operations by path and method.
@@ -18,7 +19,7 @@ pub(crate) struct Document {
 
 impl Document {
     pub(crate) fn new() -> Self {
-        let mut settings = schema_settings().for_serialize();
+        let mut settings = SchemaSettings::draft2020_12().for_serialize();
         settings.definitions_path = "/components/schemas".into();
         Self { paths: BTreeMap::new(), answers: settings.into_generator() }
     }
@@ -69,7 +70,7 @@ impl Document {
             "paths": self.paths,
             "security": [{}, { "token": [] }, { "login": [] }],
             "components": {
-                "schemas": answers.take_definitions(true),
+                "schemas": answers.definitions(),
                 "securitySchemes": {
                     "token": {
                         "type": "http",
@@ -84,6 +85,7 @@ impl Document {
                 },
             },
         });
+        simplify_schemas(&mut document);
         document.sort_all_objects();
         document
     }
@@ -96,7 +98,7 @@ fn params_schema<Q: JsonSchema>() -> Schema {
             schema.ensure_object().entry("maximum").or_insert(u64::MAX.into());
         }
     });
-    let mut settings = schema_settings().with_transform(limit);
+    let mut settings = SchemaSettings::draft2020_12().with_transform(limit);
     (settings.inline_subschemas, settings.meta_schema) = (true, None);
     settings.into_generator().into_root_schema_for::<Q>()
 }
