@@ -23,6 +23,7 @@ const JUDGED_SLOTS = 4;
 const START_SLOTS = 2;
 /** So long before the block is the command typed, since its own container has to start first. */
 const NOTICE_SLOTS = 2;
+const BLOCK_WITHIN_SLOTS = 96;
 
 /**
  * Waits for the health check, and then judges the next attestations.
@@ -106,13 +107,15 @@ export async function claimInterruptedDrain(net, node) {
  */
 async function approachBlock(net) {
   const validators = clusterValidators(net.plan);
-  for (;;) {
+  const last = net.slot + BLOCK_WITHIN_SLOTS;
+  while (net.slot < last) {
     const next = net.slot + 1;
     await net.reach(next, 0);
     const slot = next + NOTICE_SLOTS;
     const proposer = net.evidence.epochs.get(epochOf(slot))?.proposers.find((duty) => duty.slot === slot);
     if (proposer && validators.includes(proposer.validator)) return slot;
   }
+  throw new Error(`the committee has no block in ${BLOCK_WITHIN_SLOTS} slots`);
 }
 
 /**
