@@ -28,7 +28,7 @@ pub struct Others {
 pub struct History {
     pub chain: Chain,
     pub last_operator: u64,
-    /// The calls of `getValidator` that ask for the cluster's validators.
+    /// The calls of `getValidator` that ask for a registered validator.
     pub registered: HashSet<Vec<u8>>,
     /// The validators of each operator.
     pub counts: BTreeMap<u64, u64>,
@@ -92,7 +92,9 @@ impl History {
         let root = |block| ReceiptTrie::new(&chain.receipts(block)).root();
         let roots = with_events.into_par_iter().map(|block| (block, root(block))).collect();
         let other_roots = (head..head + 10).map(|block| (block % 10, root(block))).collect();
-        let registered = cluster.validators.iter().map(|key| view::validator_call(OWNER, &key.0)).collect();
+        let own = cluster.validators.iter().map(|key| (OWNER, *key));
+        let all = own.chain(strangers.iter().map(|one| (one.owner(), one.key)));
+        let registered = all.map(|(owner, key)| view::validator_call(owner, &key.0)).collect();
         Ok(Self { chain, last_operator, registered, counts, roots, other_roots })
     }
 

@@ -49,6 +49,8 @@ pub struct World {
     pub chain: BeaconChain,
     pub records: Mutex<Records>,
     nodes: Mutex<Vec<FakeNode>>,
+    /// What it says of every validator's liveness.
+    is_live: bool,
 }
 
 /// A request of one operator.
@@ -91,7 +93,12 @@ impl Asked<'_> {
 
 impl World {
     pub fn new(chain: BeaconChain) -> Arc<Self> {
-        Arc::new(Self { chain, records: Mutex::default(), nodes: Mutex::default() })
+        Arc::new(Self { chain, records: Mutex::default(), nodes: Mutex::default(), is_live: false })
+    }
+
+    /// Where all validators attest, although no node runs.
+    pub fn at_work(chain: BeaconChain) -> Arc<Self> {
+        Arc::new(Self { chain, records: Mutex::default(), nodes: Mutex::default(), is_live: true })
     }
 
     pub fn records(&self) -> MutexGuard<'_, Records> {
@@ -175,7 +182,7 @@ const ROUTES: [Route; 26] = [
     ("/eth/v1/validator/duties/sync/", nobody),
     ("/eth/v1/validator/duties/proposer/", nobody),
     ("/eth/v2/validator/duties/proposer/", nobody),
-    ("/eth/v1/validator/liveness/", silent),
+    ("/eth/v1/validator/liveness/", liveness),
     (mock::PATH_DATA, |asked| data(&json!(asked.world.chain.data(Slot(asked.query("slot")))))),
     ("/eth/v2/validator/aggregate_attestation", aggregate),
     (mock::PATH_ATTESTATIONS, votes),
@@ -319,9 +326,9 @@ fn nobody(asked: &Asked<'_>) -> Answer {
     duties(asked, &json!([]))
 }
 
-/// No validator runs elsewhere. Without this answer a new one would be held.
-fn silent(asked: &Asked<'_>) -> Answer {
-    data(&items(&asked.body()).map(|index| json!({"index": index, "is_live": false})).collect())
+/// Without this answer a new validator would be held.
+fn liveness(asked: &Asked<'_>) -> Answer {
+    data(&items(&asked.body()).map(|index| json!({"index": index, "is_live": asked.world.is_live})).collect())
 }
 
 fn aggregate(asked: &Asked<'_>) -> Answer {

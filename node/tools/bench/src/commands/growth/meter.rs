@@ -30,6 +30,8 @@ pub struct Cost {
     pub node_mib: Option<f64>,
     /// What was printed or answered, and the file of `--out`.
     pub output_kib: Option<f64>,
+    /// Where they are counted.
+    pub beacon_requests: Option<usize>,
     /// Its name, and how many times as long the work took.
     pub yardstick: Option<(&'static str, f64)>,
 }

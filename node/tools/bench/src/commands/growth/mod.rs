@@ -1,6 +1,7 @@
 //! `scripts/bench commands`: every command and route whose work depends on a size, as users call them, at the
 //! usual size and at ten times it.
 
+mod choice;
 mod inputs;
 mod meter;
 mod operator;
@@ -20,23 +21,26 @@ use self::stage::{Size, Stage};
 use self::table::Table;
 use super::support::capstan;
 
-const USAGE: &str = "usage: scripts/bench commands [--validators N] [--program CAPSTAN]";
+const USAGE: &str = "usage: scripts/bench commands [--validators N] [--program CAPSTAN] [--only operators]";
 /// The operator's own, at the large size.
 const VALIDATORS: usize = 3_000;
 
 struct Options {
     validators: usize,
     program: Option<PathBuf>,
+    /// Only the rows of [`choice`].
+    only_operators: bool,
 }
 
 impl Options {
     fn read(mut arguments: impl Iterator<Item = String>) -> Result<Self> {
-        let mut options = Self { validators: VALIDATORS, program: None };
+        let mut options = Self { validators: VALIDATORS, program: None, only_operators: false };
         while let Some(name) = arguments.next() {
             let value = arguments.next().context(USAGE)?;
             match name.as_str() {
                 "--validators" => options.validators = value.parse().context(USAGE)?,
                 "--program" => options.program = Some(std::path::absolute(value)?),
+                "--only" if value == "operators" => options.only_operators = true,
                 _ => bail!(USAGE),
             }
         }
@@ -46,7 +50,7 @@ impl Options {
     }
 
     const fn is_default(&self) -> bool {
-        self.validators == VALIDATORS && self.program.is_none()
+        self.validators == VALIDATORS && self.program.is_none() && !self.only_operators
     }
 }
 
@@ -59,7 +63,13 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let mut table = Table::default();
     let mut scrypt = f64::NAN;
     for (column, validators) in [options.validators / 10, options.validators].into_iter().enumerate() {
-        let size = Size { validators };
+        let size = choice::size(validators);
+        writeln!(out, "{}, main network: {size}", table::SIZES[column])?;
+        choice::run(&program, size, table.column(column))?;
+        if options.only_operators {
+            continue;
+        }
+        let size = Size::of(validators);
         writeln!(out, "{}: {size}", table::SIZES[column])?;
         let mut stage = Stage::new(&program, size, table.column(column))?;
         pool::run(&mut stage)?;
@@ -69,6 +79,12 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         operator::run(&mut stage)?;
     }
     write!(out, "\n{table}")?;
+    if options.only_operators {
+        let growth = goals::COMMANDS_GROWTH.judge(table.worst_growth());
+        return Ok(
+            Verdict::of(goals::COMMANDS_FAILED.judge_count(table.failed()), [growth]).if_default(false)
+        );
+    }
     let [short, long] = operator::ONE_VALIDATOR.map(|name| table.large_mib(name));
     let others = [
         goals::COMMANDS_GROWTH.judge(table.worst_growth()),
@@ -90,7 +106,7 @@ mod tests {
     #[test]
     fn only_this_build_at_its_default_size_is_recorded() {
         assert!(read("").unwrap().is_default());
-        for line in ["--validators 300", "--program capstan"] {
+        for line in ["--validators 300", "--program capstan", "--only operators"] {
             assert!(!read(line).unwrap().is_default(), "{line}");
         }
         for line in ["--validators 0", "--validators 310", "--program", "--slots 9"] {

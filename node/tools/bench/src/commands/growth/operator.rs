@@ -107,7 +107,7 @@ fn has_started(stage: &mut Stage<'_>, node: &Node, name: &str) -> bool {
 /// It lasts until the node knows every validator, has proven its registry and is at rest.
 fn start(stage: &Stage<'_>, node: &Node) -> Result<Cost> {
     let get = |path| stage.runtime.block_on(node.get(path)).unwrap_or(Value::Null);
-    let known = stage.size.validators + stage.size.strangers();
+    let known = stage.size.validators + stage.size.strangers;
     let has_read = |status: &Value| {
         status["validators"]["known"] == known && status["registry"]["completeness"]["is_proven"] == true
     };

@@ -21,7 +21,7 @@ const SCRYPT: &str = "kdf -keylen 32 -kdfopt pass:password -kdfopt salt:salt -kd
 /// Of the keystore and of OpenSSL.
 const TURNS: usize = 5;
 
-fn chain(stage: &Stage<'_>) -> String {
+pub fn chain(stage: &Stage<'_>) -> String {
     format!("--network network.toml --execution-url {}", stage.site.execution)
 }
 
@@ -33,7 +33,7 @@ fn split(stage: &Stage<'_>, keystores: &str, out: &str) -> String {
     )
 }
 
-fn public_keys(keys: &[PublicKeyBytes]) -> String {
+pub fn public_keys(keys: &[PublicKeyBytes]) -> String {
     let list = |some: &[PublicKeyBytes]| some.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
     keys.chunks(IN_AN_ARGUMENT).map(|some| format!(" --public-key {}", list(some))).collect()
 }

@@ -35,11 +35,15 @@ pub const IN_A_CLUSTER: usize = 10;
 #[derive(Clone, Copy)]
 pub struct Size {
     pub validators: usize,
+    /// Validators of other owners.
+    pub strangers: usize,
+    /// Whether the beacon node knows the strangers' validators too, and sees all attest.
+    pub is_at_work: bool,
 }
 
 impl Size {
-    pub const fn strangers(self) -> usize {
-        self.validators * 15
+    pub const fn of(validators: usize) -> Self {
+        Self { validators, strangers: validators * 15, is_at_work: false }
     }
 
     const fn operators(self) -> usize {
@@ -55,7 +59,7 @@ impl Size {
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} validators in {} clusters, ", self.validators, self.validators / IN_A_CLUSTER)?;
-        write!(f, "beside {} of others; {} operators", self.strangers(), self.operators())
+        write!(f, "beside {} of others; {} operators", self.strangers, self.operators())
     }
 }
 
@@ -70,6 +74,7 @@ pub struct Stage<'a> {
     pub node: Option<u32>,
     pub column: Column<'a>,
     pub runtime: Runtime,
+    world: Arc<World>,
     _folder: TempDir,
 }
 
@@ -80,7 +85,9 @@ impl<'a> Stage<'a> {
             tempfile::Builder::new().prefix("commands-").tempdir_in(cache::folder()?.canonicalize()?)?;
         let committees = size.committees();
         let mut cluster = cluster(&committees)?;
-        let strangers = corpus::open(size.strangers())?;
+        let strangers = corpus::open(size.strangers)?;
+        let known = strangers.iter().filter(|_| size.is_at_work).map(|one| one.key);
+        let known = cluster.validators.iter().copied().chain(known).collect();
         let others = Others { strangers, last_operator: size.operators().try_into()?, full: 1 };
         let history = Arc::new(History::new(&mut cluster, &committees, &others)?);
         let runtime = Runtime::new()?;
@@ -88,17 +95,22 @@ impl<'a> Stage<'a> {
 
         let slot = EPOCH * SLOTS_PER_EPOCH;
         let genesis = unix_seconds()? - slot * SECONDS_PER_SLOT;
-        let mut chain = BeaconChain::new(genesis, cluster.validators.clone());
+        let mut chain = BeaconChain::new(genesis, known);
         // They stay active but get no duties, whose cost would be counted with that of the commands.
         chain.validators.clear();
-        let world = World::new(chain);
+        let world = if size.is_at_work { World::at_work(chain) } else { World::new(chain) };
         world.chain.propose(Slot(slot - 1))?;
         runtime.spawn(Arc::clone(&world).produce_blocks());
         let beacon = runtime.block_on(world.serve(0))?;
 
         let site = Site { has_builder: false, ..Site::of(program.to_owned(), folder.path(), execution) };
         site.write_network()?;
-        Ok(Self { size, cluster, site, beacon, genesis, node: None, column, runtime, _folder: folder })
+        Ok(Self { size, cluster, site, beacon, genesis, node: None, column, runtime, world, _folder: folder })
+    }
+
+    /// So far.
+    pub fn beacon_requests(&self) -> usize {
+        self.world.records().traffic.values().map(|traffic| traffic.requests).sum()
     }
 
     /// What `capstan` with the words of `line` costs.

@@ -56,6 +56,12 @@ impl Row {
         self.growth().map(|growth| format!("{sign}{growth:.1}")).unwrap_or_default()
     }
 
+    fn requests_text(&self) -> Option<String> {
+        let counts: Vec<_> = (0..SIZES.len()).filter_map(|place| self.cost(place)?.beacon_requests).collect();
+        let counts: Vec<_> = counts.iter().map(ToString::to_string).collect();
+        (!counts.is_empty()).then(|| format!("{} requests to the beacon node", counts.join(" and ")))
+    }
+
     fn seconds_text(&self, place: usize) -> String {
         match &self.costs[place] {
             Some(Ok(cost)) => format!("{:.3}", cost.seconds),
@@ -108,7 +114,8 @@ impl fmt::Display for Table {
                 whole(last.and_then(|cost| cost.output_kib)),
             ];
             let yardstick = last.and_then(|cost| cost.yardstick);
-            let note = yardstick.map(|(name, ratio)| format!("{ratio:.2} of {name}")).unwrap_or_default();
+            let note = yardstick.map(|(name, ratio)| format!("{ratio:.2} of {name}"));
+            let note = note.or_else(|| row.requests_text()).unwrap_or_default();
             line(f, &row.name, cells.each_ref().map(String::as_str), &note)?;
         }
         for row in &self.0 {
