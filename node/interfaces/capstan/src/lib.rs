@@ -16,6 +16,7 @@ mod keystores;
 pub mod ledger;
 pub mod output;
 pub mod schemas;
+pub mod selection;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use types::Address;
 
-use crate::event::Stored;
+use crate::event::{Event, Stored};
 use crate::{Invalid, TYPES};
 
 /// Maximum values per condition.
@@ -80,6 +80,27 @@ fn parse_hex(text: &str, length: usize) -> Option<Value> {
         .then(|| format!("0x{digits}").into())
 }
 
+fn is_reversal(kind: &str) -> bool {
+    matches!(kind, "event.reverted" | "event.restored")
+}
+
+fn subject<'a>(kind: &str, data: &'a Value) -> Option<&'a Value> {
+    match kind {
+        "log.gap" | "log.test" | "registry.repaired" => None,
+        "node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage" | "duty.gap" => None,
+        _ if is_reversal(kind) => Some(&data["data"]),
+        _ => Some(data),
+    }
+}
+
+impl Event {
+    /// The data that name its validator, owner and operators; `None` if it concerns all of the node's.
+    #[must_use]
+    pub fn subject(&self) -> Option<&Value> {
+        subject(&self.kind, &self.data)
+    }
+}
+
 impl Filter {
     /// Whether the event passes. Notices on the log's completeness always do; a reversal does if its event
     /// does.
@@ -87,16 +108,11 @@ impl Filter {
         if !self.may_match(&event.kind) {
             return false;
         }
-        match event.kind.as_str() {
-            "log.gap" | "log.test" | "registry.repaired" => true,
-            kind @ ("event.reverted" | "event.restored") => {
-                (self.has_type(kind) || event.data["type"].as_str().is_some_and(|kind| self.has_type(kind)))
-                    && self.matches_subjects(&event.data["data"], &event.owners)
-            }
-            // These concern all of the node's validators, owners and operators.
-            "node.ready" | "node.not_ready" | "fork.ahead" | "journal.outage" | "duty.gap" => true,
-            _ => self.matches_subjects(&event.data, &event.owners),
+        let has_reversed_type = || event.data["type"].as_str().is_some_and(|kind| self.has_type(kind));
+        if is_reversal(&event.kind) && !self.has_type(&event.kind) && !has_reversed_type() {
+            return false;
         }
+        subject(&event.kind, &event.data).is_none_or(|data| self.matches_subjects(data, &event.owners))
     }
 
     /// Whether an event of this type can pass, whatever its data.

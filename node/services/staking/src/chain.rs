@@ -9,6 +9,7 @@
 //!   for off-chain state;
 //! * [`beacon`] reads the stake that a cluster will be charged for, and whether validators attest;
 //! * [`layout`] chooses the layout of shares by when their registration can land;
+//!   [`outdated`] refuses one if SSV has changed since this version;
 //! * [`Caller`] simulates a call and then sends it, shows it or writes it for a Safe; [`bulk`] does so in
 //!   batches.
 //!
@@ -25,6 +26,7 @@ pub(crate) mod claims;
 mod committee;
 mod error;
 mod eth;
+pub(crate) mod evidence;
 mod fate;
 mod freshness;
 mod funds;
@@ -37,8 +39,10 @@ pub mod nodes;
 mod old_logs;
 mod operators;
 mod outcome;
+pub mod outdated;
 mod quote;
 mod registry;
+mod roster;
 pub mod rpc;
 mod runway;
 mod safe;
@@ -52,6 +56,7 @@ mod wallet;
 mod weight;
 
 pub use self::registry::{Proof, Registry};
+pub use crate::judgement::{Judgement, OperatorRecord};
 pub use amount::{Amount, Money};
 pub use caller::{Action, Caller};
 pub use committee::committee;
@@ -62,4 +67,4 @@ pub use operators::OperatorTerms;
 pub use outcome::{Outcome, ShownCall};
 pub use quote::{NOT_MIGRATED, Quote};
 pub use runway::{Outlook, Runway};
-pub use weight::{Added, Weight};
+pub use weight::{Added, Weight, awaits_deposit};

@@ -70,7 +70,8 @@ pub struct ClusterStatus {
     pub runway_blocks: Option<u64>,
     /// The same in whole days.
     pub runway_days: Option<u64>,
-    /// The effective balance is not known, so the runway may be shorter.
+    /// The effective balance is not known, or not all deposited yet. So the runway may be shorter, and the
+    /// collateral and the fees higher.
     pub is_upper_bound: bool,
 }
 

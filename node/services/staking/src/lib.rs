@@ -147,8 +147,8 @@ impl Staking {
         Ok(self.registry.with_deposit_data(files)?.into())
     }
 
-    /// Computes costs with at least `ether` per validator. Without this, a beacon node or deposit data, 32
-    /// are assumed.
+    /// Computes costs with at least `ether` per validator. A stake that neither this, a beacon node nor
+    /// deposit data show is unknown, and the runway [an upper bound](Runway::is_upper_bound).
     #[must_use]
     pub fn with_effective_balance(self, ether: u32) -> Self {
         self.registry.with_effective_balance(ether).into()

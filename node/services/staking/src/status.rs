@@ -8,6 +8,7 @@ use common::table::{WIDTH, wrap};
 use common::words::plural;
 use contracts_abi::{RegistryEvent, decode, topic};
 use execution::ContractLog;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::PublicKeyBytes;
 
@@ -16,7 +17,7 @@ use crate::requests::{ether, exit_obstacle, withdrawal_address};
 use crate::{Request, Result, Selected, Staking, grouped};
 
 /// A validator's beacon chain status.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ValidatorStatus {
     /// Its key.
@@ -28,6 +29,7 @@ pub struct ValidatorStatus {
     /// The first byte of its withdrawal credentials: 0, 1, or 2 if it compounds.
     pub credentials: Option<u8>,
     /// Their address.
+    #[schemars(with = "Option<api_client::schema::Address>")]
     pub withdrawal_address: Option<Address>,
     /// Its balance.
     pub balance: Money,
@@ -43,6 +45,8 @@ pub struct ValidatorStatus {
     pub consolidating_into: Option<u64>,
     /// The epoch with which its duties end, once the beacon chain has set one.
     pub exit_epoch: Option<u64>,
+    /// The beacon chain would take its exit now: it has been active for long enough, and is not exiting.
+    pub can_exit: bool,
     /// The latest request to its operators for an exit.
     pub exit_request: Option<ExitRequest>,
     /// Requests of its withdrawal address that still wait in a system contract.
@@ -50,12 +54,13 @@ pub struct ValidatorStatus {
 }
 
 /// A request for an exit on the registry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ExitRequest {
     /// Its block.
     pub block: u64,
     /// The sender. Operators obey only the owner for whom they run the validator.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// Why the validator has no exit epoch yet; `None` once it has.
     pub waits_because: Option<String>,
@@ -130,7 +135,7 @@ impl Staking {
             ValidatorStatus {
                 validator: key,
                 index: found.map(|one| one.index),
-                status: found.map_or(without_index, |one| &one.status).to_owned(),
+                status: found.map_or(without_index, |one| one.status.name()).to_owned(),
                 credentials: found.map(|one| one.withdrawal_credentials[0]),
                 withdrawal_address: address,
                 balance: ether(found.map_or(0, |one| one.balance)),
@@ -142,6 +147,7 @@ impl Staking {
                 consolidating_in: ether(stake.consolidating_in),
                 consolidating_into: stake.consolidating_into,
                 exit_epoch,
+                can_exit: exit_obstacle(stake, epoch, least_age).is_none(),
                 exit_request: asked.remove(&key).map(|(block, owner)| ExitRequest {
                     block,
                     owner,

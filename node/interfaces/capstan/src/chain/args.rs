@@ -1,8 +1,6 @@
 //! Arguments that all contract commands take.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 use std::time::Duration;
 
 use alloy_primitives::Address;
@@ -12,24 +10,22 @@ use common::address;
 use common::files::read_secret;
 use common::words::by_count;
 use crypto::keystore::decrypt_account_key;
-use keyshares::Keyshares;
+use schemars::JsonSchema;
 use serde::Serialize;
 pub use staking::chain::committee;
-use staking::chain::nodes::{self, Activity, parse_url};
+use staking::chain::nodes::parse_url;
 use staking::chain::{Action, Caller, Funds, Registry, signer_key};
-use staking::{
-    Amount, Asset, Bulk, Funding, Money, Outcome, Runway, Selected, Signer, Signing, Sources, Wallet,
-};
-use types::{OperatorId, PublicKeyBytes};
+use staking::{Amount, Asset, Bulk, Funding, Money, Outcome, Runway, Signer, Signing, Sources, Wallet};
 use url::Url;
 
+use super::amounts::{gas_price, payment};
 use crate::exit::{Exit, reported, usage};
 use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
 use daemon::keys::operator_key::unreadable;
 use daemon::keys::password;
 
-/// Selects the network and execution client.
+/// Selects the network and its clients.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ChainArgs {
     /// Configuration of a node, for its network and clients; flags override it. By default the file that
@@ -42,6 +38,10 @@ pub struct ChainArgs {
     /// JSON-RPC URL of an execution client (http, https, ws or wss)
     #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
+    /// HTTP API of a beacon node, for validators' indices, stake and attestations, and the date of the next
+    /// fork. Only a command that needs it asks it
+    #[arg(long, value_name = "URL")]
+    pub beacon_url: Option<String>,
     /// Checkpoint to use instead of old events.
     #[command(flatten)]
     pub basis: BasisArgs,
@@ -120,10 +120,10 @@ pub struct SendArgs {
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub wait_seconds: u64,
     /// Maximum gas price, base fee plus tip; 100gwei by default
-    #[arg(long, value_name = "AMOUNT")]
+    #[arg(long, value_name = "AMOUNT", value_parser = gas_price)]
     pub max_gas_price: Option<Amount>,
     /// Maximum tip (priority fee) per gas; 10gwei by default
-    #[arg(long, value_name = "AMOUNT")]
+    #[arg(long, value_name = "AMOUNT", value_parser = gas_price)]
     pub max_tip: Option<Amount>,
     /// Number of blocks to wait after the transaction's block, watching for a reorg
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=1_000), conflicts_with_all = ["calldata", "safe_batch"])]
@@ -168,6 +168,11 @@ impl SendArgs {
         }
         Ok(signing)
     }
+}
+
+/// The calling account, if it is known without asking a remote signer.
+pub(crate) fn account_of(signing: &Signing) -> Option<Address> {
+    if let Wallet::Key(signer) = &signing.wallet { Some(signer.address()) } else { signing.from }
 }
 
 fn open_keystore(file: &Path, password_file: Option<&Path>, out: Output) -> anyhow::Result<Signer> {
@@ -223,12 +228,6 @@ impl RoundsArgs {
     }
 }
 
-/// Returns an amount to transfer, after a warning if its unit seems to be missing.
-pub(crate) fn warn_if_unitless(amount: Amount) -> Amount {
-    amount.doubt().into_iter().for_each(|warning| Output::new(false).note(warning));
-    amount
-}
-
 /// The waiver of the check of a cluster's runway.
 #[derive(Debug, Clone, Default, Args)]
 pub struct RunwayArgs {
@@ -240,8 +239,8 @@ pub struct RunwayArgs {
 /// What to pay into a cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FundingArgs {
-    /// Amount to deposit into the cluster: in base units, or like 1.5eth (registry v2) or 300ssv (v1)
-    #[arg(long, value_name = "AMOUNT", conflicts_with = "days")]
+    /// Amount to deposit into the cluster: like 1.5eth (registry v2) or 300ssv (v1), or in base units
+    #[arg(long, value_name = "AMOUNT", value_parser = payment, conflicts_with = "days")]
     pub amount: Option<Amount>,
     /// Deposit enough for a runway of this many days
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
@@ -258,99 +257,15 @@ impl FundingArgs {
     }
 
     pub(crate) fn funding(&self) -> Funding {
-        self.amount
-            .map(warn_if_unitless)
-            .map(Funding::Amount)
-            .or(self.days.map(Funding::Days))
-            .unwrap_or_default()
-    }
-}
-
-/// Public keys in one argument, such as a pasted file: separated by commas, semicolons or whitespace, or as a
-/// JSON list.
-#[derive(Debug, Clone)]
-pub struct KeyList(Vec<PublicKeyBytes>);
-
-impl From<PublicKeyBytes> for KeyList {
-    fn from(key: PublicKeyBytes) -> Self {
-        Self(vec![key])
-    }
-}
-
-impl FromStr for KeyList {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let items = text.split(|letter: char| ",;\"'[]\u{feff}".contains(letter) || letter.is_whitespace());
-        let read = |(number, item): (usize, &str)| {
-            item.parse::<PublicKeyBytes>().map_err(|why| format!("key {number}: {why}"))
-        };
-        let keys =
-            (1..).zip(items.filter(|item| !item.is_empty())).map(read).collect::<Result<Vec<_>, _>>()?;
-        if keys.is_empty() { Err("no public key found".to_owned()) } else { Ok(Self(keys)) }
-    }
-}
-
-/// Validator flags.
-#[derive(Debug, Clone, Default, Args)]
-pub struct SelectionArgs {
-    /// The validators' keyshares files
-    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "public_key")]
-    pub keyshares: Vec<PathBuf>,
-    /// The validators' public keys
-    #[arg(long, value_name = "KEY,KEY,..", required_unless_present = "keyshares")]
-    pub public_key: Vec<KeyList>,
-    /// The account that registered the validators, if no keyshares file or signer identifies it
-    #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
-    pub owner: Option<Address>,
-}
-
-impl SelectionArgs {
-    /// Returns the validators in order, deduplicated: a file may be given along with its numbered parts.
-    ///
-    /// # Errors
-    /// A file cannot be read, is empty or is another owner's, or two files disagree on a validator.
-    pub fn read(&self) -> anyhow::Result<Vec<Selected>> {
-        let mut all: Vec<_> = self
-            .public_key
-            .iter()
-            .flat_map(|list| &list.0)
-            .map(|key| Selected { key: *key, owner: self.owner, item: None })
-            .collect();
-        for path in &self.keyshares {
-            let (items, file) = (Keyshares::read(path)?.shares, path.display());
-            if items.is_empty() {
-                return Err(usage(format!("{file} contains no validators")));
-            }
-            for item in items {
-                let owner = item.data.owner_address;
-                if self.owner.is_some_and(|given| given != owner) {
-                    return Err(usage(format!("{file} is for owner {owner}: omit --owner")));
-                }
-                all.push(item.into());
-            }
-        }
-        let (mut entries, mut keys) = (BTreeSet::new(), BTreeSet::new());
-        all.retain(|one| {
-            entries.insert((
-                one.key,
-                one.item.as_ref().map(|item| alloy_primitives::keccak256(&item.payload.shares_data)),
-            ))
-        });
-        if let Some(twice) = all.iter().find(|one| !keys.insert(one.key)) {
-            return Err(usage(format!(
-                "duplicate validator {} with different shares: pass only the file that was registered",
-                twice.key
-            )));
-        }
-        Ok(all)
+        self.amount.map(Funding::Amount).or(self.days.map(Funding::Days)).unwrap_or_default()
     }
 }
 
 /// The node to ask about operators' recent activity.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ListenerArgs {
-    /// HTTP API of a node or observer that follows these operators; without it, participation is unknown
+    /// HTTP API of a node or observer that hears these operators. By default that of the configuration, if it
+    /// is running
     #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub api_url: Option<Url>,
     /// File with that node's API token
@@ -363,20 +278,13 @@ impl ListenerArgs {
     pub(crate) fn url(&self) -> anyhow::Result<Option<Url>> {
         self.api_url.clone().map(|url| with_token_file(url, self.token_file.as_deref())).transpose()
     }
-
-    /// As [`nodes::activity`].
-    ///
-    /// # Errors
-    /// The token file cannot be used.
-    pub async fn activity(&self, registry: &Registry, ids: &[OperatorId]) -> anyhow::Result<Vec<Activity>> {
-        Ok(nodes::activity(self.url()?.as_ref(), registry, ids).await)
-    }
 }
 
 /// The result of a command that makes one call.
-#[derive(Serialize)]
-struct CallResult {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct CallResult {
     action: String,
+    #[schemars(with = "api_client::schema::Address")]
     from: Address,
     #[serde(skip_serializing_if = "Option::is_none")]
     runway: Option<Runway>,

@@ -1,15 +1,18 @@
 //! Finds the network and its clients, by flags and by a node's configuration.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use alloy_primitives::Address;
 use common::time::unix_seconds;
-use common::{SafeUrl, networks, urls};
+use common::{SafeUrl, address, networks, urls};
 use daemon::config::NodeConfig;
 use registry::{Probe, Timing};
 use staking::ChainError;
 use staking::chain::Registry;
+use staking::chain::beacon::Beacon;
 use types::NetworkRules;
 
 use super::args::ChainArgs;
@@ -109,12 +112,37 @@ impl ChainArgs {
         })
     }
 
-    /// Returns `flag`, or else the configured beacon nodes.
-    pub(crate) fn beacon_urls(&self, flag: Option<&str>) -> anyhow::Result<Vec<String>> {
-        Ok(match flag {
-            Some(url) => vec![url.to_owned()],
+    /// The flag's beacon node, or else the configured ones.
+    pub(crate) fn beacon_urls(&self) -> anyhow::Result<Vec<String>> {
+        Ok(match &self.beacon_url {
+            Some(url) => vec![url.clone()],
             None => self.configuration()?.map(|config| config.beacon.urls).unwrap_or_default(),
         })
+    }
+
+    /// The first beacon node that works; `None` if none is named.
+    pub(crate) async fn beacon(&self) -> anyhow::Result<Option<Beacon>> {
+        let mut first_failure = None;
+        for url in self.beacon_urls()? {
+            match Beacon::connect(&url, &self.rules()?).await {
+                Ok(beacon) => return Ok(Some(beacon)),
+                Err(failure) => first_failure = first_failure.or(Some(failure)),
+            }
+        }
+        first_failure.map_or(Ok(None), |failure| Err(staking::Error::Beacon(failure).into()))
+    }
+
+    /// The owners whose validators or clusters an observer's configuration names.
+    pub(crate) fn observed_owners(&self) -> anyhow::Result<BTreeSet<Address>> {
+        let Some(NodeConfig { observer, .. }) = self.configuration()? else { return Ok(BTreeSet::new()) };
+        let entries = observer.owners.iter().chain(&observer.clusters);
+        Ok(entries.filter_map(|entry| address::parse(entry.split(':').next()?).ok()).collect())
+    }
+
+    /// The one owner that the configuration observes, if it is only one.
+    pub(crate) fn observed_owner(&self) -> anyhow::Result<Option<Address>> {
+        let owners = self.observed_owners()?;
+        Ok(owners.first().copied().filter(|_| owners.len() == 1))
     }
 
     /// Opens the network's registry.

@@ -1,8 +1,10 @@
 //! The arguments of the staking commands.
 
+pub mod amounts;
 pub mod args;
 mod clients;
 mod listener;
+pub(crate) mod own_operator;
 pub mod stake_args;
 
 #[cfg(test)]

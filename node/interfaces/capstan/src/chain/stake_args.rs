@@ -10,28 +10,20 @@ use super::args::ChainArgs;
 use crate::exit::usage;
 use crate::output::Output;
 
-/// Where effective balances come from. The largest figure counts.
+/// Where effective balances come from, beside the beacon node. The largest figure counts.
 #[derive(Debug, Clone, Default, Args)]
 pub struct StakeArgs {
-    /// HTTP API of a beacon node, to read the validators' state and effective balance, including pending
-    /// queues
-    #[arg(long, value_name = "URL")]
-    pub beacon_url: Option<String>,
     /// deposit_data files with the validators' stake
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub deposit_data: Vec<PathBuf>,
-    /// Effective balance of each validator, in whole ETH; 32 is assumed if no source gives it
+    /// Effective balance of each validator, in whole ETH, where it will be higher than the other sources
+    /// show or none shows it
     #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
     pub effective_balance: Option<u32>,
 }
 
 impl StakeArgs {
-    /// No source but a beacon node.
-    pub(crate) fn of_beacon(url: Option<&str>) -> Self {
-        Self { beacon_url: url.map(str::to_owned), ..Self::default() }
-    }
-
-    /// Opens the registry of `chain` with these sources, and with a beacon node of its configuration.
+    /// Opens the registry of `chain` with these sources, and with its beacon node.
     pub(crate) async fn open(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
         let registry = self.open_for_call(chain, out).await?;
         if let Err(failure @ staking::Error::Beacon(_)) = registry.usable_beacon() {
@@ -42,7 +34,7 @@ impl StakeArgs {
 
     /// As [`Self::open`], for a command that cannot do without a beacon node.
     pub(crate) async fn open_with_beacon(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
-        if chain.beacon_urls(self.beacon_url.as_deref())?.is_empty() {
+        if chain.beacon_urls()?.is_empty() {
             return Err(usage(
                 "this command needs a beacon node: pass --beacon-url, or a --config that names one",
             ));
@@ -53,7 +45,7 @@ impl StakeArgs {
     /// As [`Self::open`], but a beacon node that cannot be used fails only the checks that need it.
     pub(crate) async fn open_for_call(&self, chain: &ChainArgs, out: Output) -> anyhow::Result<Registry> {
         let mut registry = self.open_without_beacon(chain, out).await?;
-        for url in chain.beacon_urls(self.beacon_url.as_deref())? {
+        for url in chain.beacon_urls()? {
             if registry.beacon().is_none() {
                 registry = registry.trying_beacon_node(&url).await;
             }
@@ -70,7 +62,7 @@ impl StakeArgs {
     ) -> anyhow::Result<Registry> {
         let rules = chain.rules()?;
         let is_certain = rules.layouts().is_ok() && !matches!(rules.glamsterdam, Glamsterdam::WithGloas(_));
-        if is_certain && self.beacon_url.is_none() {
+        if is_certain && chain.beacon_url.is_none() {
             self.open_without_beacon(chain, out).await
         } else {
             self.open_for_call(chain, out).await

@@ -8,6 +8,7 @@ use contracts_abi::token;
 use staking::chain::{Action, Amount, Asset, Caller};
 
 use super::staking_help as help;
+use crate::chain::amounts::payment;
 use crate::chain::args::{CallArgs, call_and_print};
 use crate::exit::usage;
 use crate::output::Output;
@@ -29,7 +30,7 @@ pub enum AccountCommand {
     #[command(after_long_help = help::APPROVE)]
     Approve {
         /// The allowance, such as 300ssv; 0 revokes the approval
-        #[arg(long, value_name = "AMOUNT")]
+        #[arg(long, value_name = "AMOUNT", value_parser = payment)]
         amount: Amount,
         /// Contract call options.
         #[command(flatten)]

@@ -6,11 +6,13 @@ use journal::{DutyRole, Selection};
 use types::Slot;
 
 use crate::exit::{coded, usage};
-use crate::ledger::digest::{DigestBuilder, Listing, Validator, selection};
+use crate::ledger::digest::{DigestBuilder, Listing};
 use crate::ledger::progress::LateProgress;
 use crate::ledger::report::Report;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
+use crate::selection::NamingArgs;
+use crate::selection::at_node::Lookup;
 
 /// Default length of the slot range.
 const DEFAULT_SLOTS: u64 = 64;
@@ -38,9 +40,9 @@ pub struct DutyArgs {
     /// The slot
     #[arg(value_name = "SLOT")]
     pub slot: u64,
-    /// Only this validator, by index or public key; repeat for several
-    #[arg(long, value_name = "INDEX|0xKEY")]
-    pub validator: Vec<Validator>,
+    /// Only these validators
+    #[command(flatten)]
+    pub validators: NamingArgs,
     /// Only duties with this role
     #[arg(long, value_name = "ROLE", value_parser = parse_role)]
     pub role: Option<DutyRole>,
@@ -53,7 +55,7 @@ pub struct DutyArgs {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Summarizes the duties in a slot range (by default the last 64 slots) and lists the latest ones. The
-totals cover all duties in the range that match --validator and --role; --failed and --warned
+totals cover all duties in the range of the named validators and --role; --failed and --warned
 filter only the list. With --config or --data-dir, reads the journal of a stopped node.
 
 Examples:
@@ -77,9 +79,9 @@ pub struct DutiesArgs {
     /// List duties with warnings only
     #[arg(long)]
     pub warned: bool,
-    /// Only this validator, by index or public key; repeat for several
-    #[arg(long, value_name = "INDEX|0xKEY")]
-    pub validator: Vec<Validator>,
+    /// Only these validators
+    #[command(flatten)]
+    pub validators: NamingArgs,
     /// Only duties with this role
     #[arg(long, value_name = "ROLE", value_parser = parse_role)]
     pub role: Option<DutyRole>,
@@ -105,8 +107,11 @@ fn parse_role(text: &str) -> Result<DutyRole, UnknownRole> {
 /// # Errors
 /// No node can be asked, or nothing is recorded of that slot.
 pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
-    let (source, slot) = (Source::open(&args.place, out).await?, Slot(args.slot));
-    let records = source.of_slot(slot, &selection(&args.validator, args.role)).await?;
+    let named = args.validators.read()?;
+    let source = Source::open(&args.place, out).await?;
+    let selection = Lookup::new(Some(&source), &args.place, out).duties(named, args.role).await?;
+    let slot = Slot(args.slot);
+    let records = source.of_slot(slot, &selection).await?;
     if records.is_empty() {
         let is_empty = source.of_slot(slot, &Selection::default()).await?.is_empty();
         let newest = source.newest().await?;
@@ -134,7 +139,9 @@ fn no_records_message(slot: Slot, newest: Option<Slot>, is_empty: bool, source: 
 /// # Errors
 /// No node can be asked, or the range of slots is empty or too long.
 pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
+    let named = args.validators.read()?;
     let source = Source::open(&args.place, out).await?;
+    let selection = Lookup::new(Some(&source), &args.place, out).duties(named, args.role).await?;
     let newest = match args.to_slot {
         Some(slot) => Some(Slot(slot)),
         None => source.newest().await?,
@@ -156,7 +163,7 @@ pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
         records.into_iter().for_each(|record| digest.add(record));
         progress.reach(reached.get() - from.get() + 1);
     };
-    source.visit((from, to), &selection(&args.validator, args.role), take).await?;
+    source.visit((from, to), &selection, take).await?;
     drop(progress);
     let digest = digest.finish((from, to), source.name());
     out.result(&digest, &digest)

@@ -8,7 +8,7 @@ An operator registered with fee 0 can never charge a fee: the contract allows a 
 steps, but never from 0.
 
 Examples:
-  capstan operator register --config capstan.toml --fee 1770000000 --signer-key-file owner.key
+  capstan operator register --config capstan.toml --fee 0.005eth/year --signer-key-file owner.key
   capstan operator register --network hoodi --execution-url http://127.0.0.1:8545 \\
       --key operator.json --password-file operator.pass --fee 1770000000 --calldata --json
       prints the call for a multisig or a hardware wallet";
@@ -74,7 +74,7 @@ Examples:
   capstan validator remove --network hoodi --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --keyshares keyshares.json --safe-batch remove.json
   capstan validator remove --config capstan.toml \\
-      --public-key 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
+      --validator 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const DKG_OPERATOR: &str = "\
 Operators and initiators of ssv-dkg take part in the same ceremonies. The operator stores no

@@ -13,6 +13,7 @@ use staking::chain::{Action, Amount, Asset, Caller, OperatorTerms, Registry};
 use types::OperatorId;
 
 use super::staking_help as help;
+use crate::chain::amounts::{Fee, payment};
 use crate::chain::args::{CallArgs, call_and_print};
 use crate::exit::{coded, usage};
 use crate::output::Output;
@@ -77,9 +78,9 @@ pub enum WhitelistCommand {
 /// A call for one operator.
 #[derive(Debug, Args)]
 pub struct One {
-    /// The operator's id
+    /// The operator's id [default: that of the configuration's key]
     #[arg(long, value_name = "ID")]
-    id: OperatorId,
+    id: Option<OperatorId>,
     #[command(flatten)]
     call: CallArgs,
 }
@@ -97,8 +98,8 @@ pub struct RemoveArgs {
 /// A call for operators of one owner.
 #[derive(Debug, Args)]
 pub struct Several {
-    /// Operator ids, all with the same owner
-    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
+    /// Operator ids, all with the same owner [default: that of the configuration's key]
+    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',')]
     id: Vec<OperatorId>,
     #[command(flatten)]
     call: CallArgs,
@@ -107,9 +108,9 @@ pub struct Several {
 /// A new fee.
 #[derive(Debug, Args)]
 pub struct FeeArgs {
-    /// Fee per block and validator, in base units or like 1.9gwei
-    #[arg(long, value_name = "AMOUNT")]
-    fee: Amount,
+    /// Fee for each validator of 32 ETH: like 0.005eth/year, or for a block like 1.9gwei or in base units
+    #[arg(long, value_name = "AMOUNT[/year]")]
+    fee: Fee,
     #[command(flatten)]
     of: One,
 }
@@ -118,7 +119,7 @@ pub struct FeeArgs {
 #[derive(Debug, Args)]
 pub struct WithdrawArgs {
     /// The amount, such as 0.5eth or 20ssv; everything by default
-    #[arg(long, value_name = "AMOUNT")]
+    #[arg(long, value_name = "AMOUNT", value_parser = payment)]
     amount: Option<Amount>,
     /// Only the earnings in this asset
     #[arg(long, ignore_case = true, value_parser = asset_parser())]
@@ -153,7 +154,7 @@ pub struct ContractArgs {
 }
 
 impl ManageCommand {
-    /// The operator ids and the call options.
+    /// The operator ids that were given, and the call options.
     fn target(&self) -> (&[OperatorId], &CallArgs) {
         match self {
             Self::Fee(
@@ -163,7 +164,7 @@ impl ManageCommand {
                 | FeeCommand::Cancel(of),
             )
             | Self::Withdraw(WithdrawArgs { of, .. })
-            | Self::Remove(RemoveArgs { of, .. }) => (std::slice::from_ref(&of.id), &of.call),
+            | Self::Remove(RemoveArgs { of, .. }) => (of.id.as_slice(), &of.call),
             Self::Private(of)
             | Self::Public(of)
             | Self::Whitelist(
@@ -182,18 +183,17 @@ impl ManageCommand {
 /// Wrong network, contract or signer; the contract refuses; the transaction does not get into a block.
 pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     let (named, call) = command.target();
-    let mut ids: Vec<_> = named.iter().map(|id| id.get()).collect();
+    let registry = call.chain.registry(out).await?;
+    let id = call.chain.operator(named.first().copied(), &registry, out).await?;
+    let mut ids: Vec<_> = named.iter().chain([&id]).map(|id| id.get()).collect();
     ids.sort_unstable();
     ids.dedup();
-    let registry = call.chain.registry(out).await?;
-    let first = registry
-        .operator_terms(*named.first().ok_or_else(|| usage("specify the operator with --id"))?)
-        .await?;
+    let first = registry.operator_terms(id).await?;
     let caller = Caller::open(&registry, call.send.signing(&call.chain, out)?, Some(first.owner)).await?;
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
-        ManageCommand::Fee(command) => fee(command, &registry, &caller).await?,
-        ManageCommand::Withdraw(args) => withdraw(args, &registry, &caller).await?,
+        ManageCommand::Fee(command) => fee(command, id, &registry, &caller, out).await?,
+        ManageCommand::Withdraw(args) => withdraw(args, id, &registry, &caller).await?,
         ManageCommand::Private(_) => Action::new("make private", operator::set_privacy(ids, true)),
         ManageCommand::Public(_) => Action::new("make public", operator::set_privacy(ids, false)),
         ManageCommand::Whitelist(command) => whitelist(command, ids),
@@ -216,38 +216,44 @@ fn remove(args: &RemoveArgs, terms: &OperatorTerms, caller: &Caller<'_>) -> anyh
             )
         )
     );
-    caller.confirm("the operator's key can never be registered again")?;
-    Ok(Action::new("remove", operator::remove(args.of.id.get())))
+    caller.confirm(&format!("the key of operator {} can never be registered again", terms.id))?;
+    Ok(Action::new("remove", operator::remove(terms.id.get())))
 }
 
-async fn fee(command: &FeeCommand, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
+async fn fee(
+    command: &FeeCommand,
+    id: OperatorId,
+    registry: &Registry,
+    caller: &Caller<'_>,
+    out: Output,
+) -> anyhow::Result<Action> {
     let change = |args: &FeeArgs, verb: &str, encode: fn(_, _) -> _| {
-        let fee = args.fee.of(registry.asset())?;
+        let fee = args.fee.per_block(registry, out)?;
         if fee.units.is_zero() {
             caller.confirm("a fee of 0 can never be raised again")?;
         }
-        Ok(Action::new(
-            format!("{verb} {} a year", registry.per_year(fee)),
-            encode(args.of.id.get(), fee.units),
-        ))
+        Ok(Action::new(format!("{verb} {} a year", registry.per_year(fee)), encode(id.get(), fee.units)))
     };
     match command {
         FeeCommand::Declare(args) => change(args, "declare a fee of", operator::declare_fee),
         FeeCommand::Reduce(args) => change(args, "reduce the fee to", operator::reduce_fee),
-        FeeCommand::Execute(of) => {
-            let declared = registry.declared_fee(of.id).await?;
+        FeeCommand::Execute(_) => {
+            let declared = registry.declared_fee(id).await?;
             let yearly = declared.map(|declared| registry.per_year(registry.asset().money(declared.fee)));
             let amount = yearly.map(|fee| format!(" of {fee} a year")).unwrap_or_default();
-            Ok(Action::new(format!("execute the declared fee{amount}"), operator::execute_fee(of.id.get())))
+            Ok(Action::new(format!("execute the declared fee{amount}"), operator::execute_fee(id.get())))
         }
-        FeeCommand::Cancel(of) => {
-            Ok(Action::new("cancel the declared fee", operator::cancel_fee(of.id.get())))
-        }
+        FeeCommand::Cancel(_) => Ok(Action::new("cancel the declared fee", operator::cancel_fee(id.get()))),
     }
 }
 
-async fn withdraw(args: &WithdrawArgs, registry: &Registry, caller: &Caller<'_>) -> anyhow::Result<Action> {
-    let (id, named) = (args.of.id, args.asset.or(args.amount.and_then(|amount| amount.asset)));
+async fn withdraw(
+    args: &WithdrawArgs,
+    id: OperatorId,
+    registry: &Registry,
+    caller: &Caller<'_>,
+) -> anyhow::Result<Action> {
+    let named = args.asset.or(args.amount.and_then(|amount| amount.asset));
     let asset = named.unwrap_or(registry.asset());
     if !registry.assets().contains(&asset) {
         return Err(usage("this registry (v1) pays operators in SSV only"));

@@ -12,9 +12,11 @@ use crypto::rsa::OperatorPublicKey;
 use daemon::keys::operator_key;
 use daemon::keys::password;
 use daemon::setup::operator_public_key;
+use schemars::JsonSchema;
 use serde::Serialize;
-use staking::chain::{Action, Amount, Caller, Money, Outcome, ShownCall};
+use staking::chain::{Action, Caller, Money, Outcome, ShownCall};
 
+use crate::chain::amounts::Fee;
 use crate::chain::args::{ChainArgs, SendArgs};
 use crate::exit::usage;
 use crate::output::Output;
@@ -33,10 +35,10 @@ pub struct OperatorRegisterArgs {
     /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
-    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. A fee of 0
-    /// can never be raised
-    #[arg(long, value_name = "AMOUNT")]
-    pub fee: Amount,
+    /// Fee for each validator of 32 ETH: like 0.005eth/year, or for a block like 1.9gwei or in base units.
+    /// Registry v1 takes SSV. A fee of 0 can never be raised
+    #[arg(long, value_name = "AMOUNT[/year]")]
+    pub fee: Fee,
     /// Accept validators from whitelisted accounts only
     #[arg(long)]
     pub private: bool,
@@ -46,7 +48,7 @@ pub struct OperatorRegisterArgs {
 }
 
 /// What the command did, and at which fee.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct OperatorRegistration {
     /// What each validator of 32 ETH pays in a year.
     pub fee_per_year: Money,
@@ -71,7 +73,7 @@ impl fmt::Display for OperatorRegistration {
 }
 
 /// The result of the call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum OperatorRegistered {
     /// The operator is registered.
@@ -79,6 +81,7 @@ pub enum OperatorRegistered {
         /// The id assigned by the contract.
         operator_id: u64,
         /// The transaction.
+        #[schemars(with = "api_client::schema::Hash")]
         transaction_hash: B256,
         /// Its block.
         block: u64,
@@ -121,6 +124,8 @@ pub async fn run(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<()>
 pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Result<OperatorRegistration> {
     let key = public_key(args, out)?.to_base64();
     let registry = args.chain.registry(out).await?;
+    registry.must_know_contract().await?;
+    let fee = args.fee.per_block(&registry, out)?;
     // The sender becomes the owner, so `--calldata` can assume any account.
     let mut caller = Caller::open(
         &registry,
@@ -128,7 +133,6 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
         args.send.calldata.then_some(Address::ZERO),
     )
     .await?;
-    let fee = args.fee.of(registry.asset())?;
     let (outcome, events) = caller
         .make(Action::new("register an operator", call::operator::register(&key, fee.units, args.private)))
         .await?;

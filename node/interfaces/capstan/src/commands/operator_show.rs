@@ -18,9 +18,9 @@ use crate::output::Output;
 /// `capstan operator show`
 #[derive(Debug, Args)]
 pub struct OperatorShowArgs {
-    /// The operator's id
+    /// The operator's id [default: that of the configuration's key]
     #[arg(long, value_name = "ID")]
-    id: OperatorId,
+    id: Option<OperatorId>,
     #[command(flatten)]
     chain: ChainArgs,
 }
@@ -48,6 +48,7 @@ pub(crate) struct Shown {
 #[derive(Serialize, JsonSchema)]
 struct Declared {
     fee: Money,
+    fee_per_year: Money,
     execute_from: String,
     execute_until: String,
 }
@@ -57,11 +58,9 @@ impl fmt::Display for Shown {
         writeln!(f, "operator    {}{}", self.id, if self.is_removed { ", removed" } else { "" })?;
         writeln!(f, "owner       {}", self.owner)?;
         writeln!(f, "fee         {} per block, {} per year", self.fee, self.fee_per_year)?;
-        if let Some(Declared { fee, execute_from, execute_until }) = &self.declared_fee {
-            writeln!(
-                f,
-                "declared    {fee} per block, to be executed between {execute_from} and {execute_until}"
-            )?;
+        if let Some(Declared { fee, fee_per_year, execute_from, execute_until }) = &self.declared_fee {
+            writeln!(f, "declared    {fee} per block, {fee_per_year} per year")?;
+            writeln!(f, "            to be executed between {execute_from} and {execute_until}")?;
         }
         self.earnings.values().try_for_each(|earned| writeln!(f, "earnings    {earned}"))?;
         writeln!(f, "validators  {}", self.validators)?;
@@ -86,7 +85,8 @@ impl fmt::Display for Shown {
 /// # Errors
 /// Wrong network or contract; an unknown operator id.
 pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
-    let (registry, id) = (args.chain.registry(out).await?, args.id);
+    let registry = args.chain.registry(out).await?;
+    let id = args.chain.operator(args.id, &registry, out).await?;
     let terms = registry.operator_terms(id).await?;
     let fee = terms.asset.money(terms.fee);
     let mut earnings = BTreeMap::new();
@@ -103,6 +103,7 @@ pub async fn run(args: &OperatorShowArgs, out: Output) -> anyhow::Result<()> {
         fee_per_year: registry.per_year(fee),
         declared_fee: registry.declared_fee(id).await?.map(|declared| Declared {
             fee: terms.asset.money(declared.fee),
+            fee_per_year: registry.per_year(terms.asset.money(declared.fee)),
             execute_from: date(declared.from),
             execute_until: date(declared.until),
         }),

@@ -16,6 +16,7 @@ use staking::chain::nodes::{Activity, Answer};
 use staking::chain::{Amount, Asset, Judgement, Money, OperatorRecord, OperatorTerms, Registry};
 use types::OperatorId;
 
+use crate::chain::amounts::yearly_fee;
 use crate::chain::args::{ChainArgs, ListenerArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::usage;
@@ -26,9 +27,6 @@ use crate::output::Output;
 pub struct OperatorsArgs {
     #[command(flatten)]
     chain: ChainArgs,
-    /// HTTP API of a beacon node, to see whether the operators' validators attest
-    #[arg(long, value_name = "URL")]
-    beacon_url: Option<String>,
     #[command(flatten)]
     listener: ListenerArgs,
     /// Sort order
@@ -47,7 +45,7 @@ pub struct OperatorsArgs {
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse, help_heading = "Filters")]
     usable_by: Option<Address>,
     /// Only operators that charge at most this per validator and year, such as 0.005eth
-    #[arg(long, value_name = "AMOUNT", help_heading = "Filters")]
+    #[arg(long, value_name = "AMOUNT", value_parser = yearly_fee, help_heading = "Filters")]
     max_yearly_fee: Option<Amount>,
     /// Only operators with capacity for this many more validators
     #[arg(long, value_name = "N", help_heading = "Filters")]
@@ -235,7 +233,7 @@ pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
     if needs_node && args.listener.api_url.is_none() && args.chain.configuration()?.is_none() {
         return Err(usage("--heard and --min-participation need a node: pass --api-url or --config"));
     }
-    let sources = StakeArgs::of_beacon(args.beacon_url.as_deref());
+    let sources = StakeArgs::default();
     // With no source at all, an empty list would say that no operator runs.
     let registry = if args.running && args.listener.api_url.is_none() {
         sources.open_with_beacon(&args.chain, out).await?
@@ -262,7 +260,7 @@ pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
         Order::Fee => list.operators.sort_by_key(|one| one.fee.units),
         Order::Validators => list.operators.sort_by_key(|one| Reverse(one.validators)),
         Order::Participation => {
-            list.operators.sort_by_key(|one| Reverse(one.record.activity.participation_percent))
+            list.operators.sort_by_key(|one| Reverse(one.record.activity.participation_percent));
         }
     }
     out.result(&list, &list)

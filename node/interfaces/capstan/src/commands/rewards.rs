@@ -6,6 +6,7 @@ use api_client::ErrorCode;
 use api_client::Method;
 use clap::{Args, ValueEnum};
 use common::time::iso8601;
+use common::words::listed;
 use rewards::{Amounts, Books, Day, Joined, REWARDS_DELAY, Range, RewardTable, Rewards, ether, ether_of_wei};
 use serde_json::json;
 
@@ -13,8 +14,12 @@ use crate::exit::{coded, usage};
 use crate::ledger::progress::LateProgress;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
+use crate::selection::NamingArgs;
+use crate::selection::at_node::Lookup;
 
 const DEFAULT_EPOCHS: u64 = 225;
+/// A node takes 64 KiB of request line and headers.
+const MAX_INDICES: usize = 5_000;
 
 /// `capstan rewards`
 #[derive(Debug, Args)]
@@ -68,9 +73,8 @@ pub struct RewardsArgs {
     /// Only validators that one of these operators runs
     #[arg(long, value_name = "ID,..", help_heading = "Filters")]
     operator: Option<String>,
-    /// Only these validators
-    #[arg(long, value_name = "INDEX,..", help_heading = "Filters")]
-    validator: Option<String>,
+    #[command(flatten, next_help_heading = "Filters")]
+    validators: NamingArgs,
     #[command(flatten)]
     place: PlaceArgs,
 }
@@ -95,7 +99,16 @@ pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     if args.csv && out.is_json() {
         return Err(usage("--csv and --json are mutually exclusive"));
     }
-    let all = fetch_all(args, &RewardsSource::find(&args.place, out).await?, out).await?;
+    let named = args.validators.read()?;
+    let source = RewardsSource::find(&args.place, out).await?;
+    let node = if let RewardsSource::Node(node) = &source { Some(node) } else { None };
+    let indices = Vec::from_iter(Lookup::new(node, &args.place, out).indices(named).await?);
+    if node.is_some() && indices.len() > MAX_INDICES {
+        return Err(usage(format!(
+            "too many validators: name up to {MAX_INDICES}, or use --owner or --operator"
+        )));
+    }
+    let all = fetch_all(args, &listed(&indices), &source, out).await?;
     let table = |by| match by {
         By::Epoch => RewardTable::by_epoch(&all),
         By::Cluster => RewardTable::by_cluster(&all),
@@ -164,7 +177,7 @@ impl RewardsSource {
     }
 
     /// Fetches the newest epochs of `range` that fit one response.
-    async fn fetch_page(&self, args: &RewardsArgs, range: &Range) -> anyhow::Result<Rewards> {
+    async fn fetch_page(&self, args: &RewardsArgs, indices: &str, range: &Range) -> anyhow::Result<Rewards> {
         let mut query = json!({
             "from_epoch": range.from_epoch,
             "to_epoch": range.to_epoch,
@@ -173,7 +186,7 @@ impl RewardsSource {
             "by_day": range.by_day,
             "owners": args.owner,
             "operators": args.operator,
-            "indices": args.validator,
+            "indices": Some(indices).filter(|all| !all.is_empty()),
             "each_validator": args.by == Some(By::Validator),
         });
         query.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
@@ -195,7 +208,12 @@ impl RewardsSource {
     }
 }
 
-async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> anyhow::Result<Rewards> {
+async fn fetch_all(
+    args: &RewardsArgs,
+    indices: &str,
+    source: &RewardsSource,
+    out: Output,
+) -> anyhow::Result<Rewards> {
     let is_by_period = matches!(args.by, Some(By::Day | By::Month));
     let is_by_epoch = args.by.map_or(args.csv, |by| by == By::Epoch);
     let mut range = Range {
@@ -213,7 +231,7 @@ async fn fetch_all(args: &RewardsArgs, source: &RewardsSource, out: Output) -> a
     let mut all = Joined::default();
     let mut progress = None;
     loop {
-        let part = source.fetch_page(args, &range).await?;
+        let part = source.fetch_page(args, indices, &range).await?;
         let first = part.span().map(|(first, _)| first);
         let rest = part.rest_to_epoch;
         ensure!(
@@ -252,7 +270,12 @@ fn headline(all: &Rewards) -> String {
     text += &match &total.gwei {
         Some(_) if total.has_only_unknown() => "no validator's rewards are wholly known".to_owned(),
         Some(it) => {
-            format!("earned {} of {} ETH, lost {}", ether(it.earned), ether(it.ideal), ether(it.lost()))
+            format!(
+                "earned {} of an estimated {} ETH, lost about {}",
+                ether(it.earned),
+                ether(it.ideal),
+                ether(it.lost())
+            )
         }
         None => "no rewards are known".to_owned(),
     };
@@ -272,8 +295,10 @@ fn headline(all: &Rewards) -> String {
     }
     let missed = total.gwei.as_ref().map(Amounts::missed_payloads).unwrap_or_default();
     if let Some(gwei) = missed.gwei {
-        text +=
-            &format!("\nin addition, the payloads that missed the chain would have paid {} ETH", ether(gwei));
+        text += &format!(
+            "\nin addition, the payloads that missed the chain would have paid about {} ETH",
+            ether(gwei)
+        );
     }
     if missed.unknown > 0 {
         text += &format!("\nmissed blocks with unknown payload value: {}", missed.unknown);

@@ -11,9 +11,10 @@ Example:
       --usable-by 0x0123456789abcdef0123456789abcdef01234567 --room 500 --sort fee";
 
 pub(crate) const OPERATOR_SHOW: &str = "\
-Example:
+Examples:
   capstan operator show --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --id 7";
+      --id 7
+  capstan operator show --config capstan.toml";
 
 pub(crate) const OPERATOR_FEE: &str = "\
 A higher fee is declared, and executed within a window that opens after a waiting period; `capstan
@@ -21,7 +22,7 @@ operator show` prints the window. The registry limits each increase. A lower fee
 
 Examples:
   capstan operator fee declare --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --id 7 --fee 1.9gwei --signer-key-file owner.key
+      --id 7 --fee 0.005eth/year --signer-key-file owner.key
   capstan operator fee execute --network hoodi --execution-url http://127.0.0.1:8545 \\
       --id 7 --signer-key-file owner.key";
 
@@ -57,7 +58,7 @@ Example:
 
 pub(crate) const CLUSTER_CHECK: &str = "\
 Costs are for the whole cluster at today's fees. Registry v2 charges by effective balance: give
---effective-balance or --deposit-data, or 32 ETH are assumed for each new validator. Declared fee
+--effective-balance or --deposit-data, or the costs are the least that they can be. Declared fee
 increases are listed, and are not in the costs. The exit code is 1 if the owner cannot register
 with these operators, or if too many of them are silent. Operators that are merely not known to
 run do not change it.
@@ -89,7 +90,8 @@ Example:
 
 pub(crate) const CLUSTER_WITHDRAW: &str = "\
 A cluster with validators must keep a runway of 30 days, at the effective balance that the beacon
-node shows. With --keep-days nothing is sent if the runway is no longer than that.
+node shows. For validators without a deposit, give --deposit-data or --effective-balance. With
+--keep-days nothing is sent if the runway is no longer than that.
 
 Example:
   capstan cluster withdraw --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -191,7 +193,7 @@ pub(crate) const VALIDATOR_STATUS: &str = "\
 Shows status, balance and withdrawal address, entries in the beacon chain's queues, and requests
 that have not reached the beacon chain: exits requested from the operators (with the reason for the
 delay), and requests from the withdrawal address. Works for any validator, on SSV or not.
-With --owner and no keys, it shows all validators that the owner has registered.
+With --owner alone, it shows all validators that the owner has registered.
 
 Example:
   capstan validator status --network hoodi --execution-url http://127.0.0.1:8545 \\
@@ -212,7 +214,7 @@ validator. The validator can neither exit nor be consolidated until the withdraw
 
 Example:
   capstan validator request withdrawal --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --amount 8eth \\
+      --beacon-url http://127.0.0.1:5052 --validator 0xa99a... --amount 8eth \\
       --signer-key-file withdrawal.key";
 
 pub(crate) const REQUEST_COMPOUNDING: &str = "\
@@ -221,7 +223,7 @@ The signer must be the validators' withdrawal address (EIP-7251). A 0x02 validat
 
 Example:
   capstan validator request compounding --network hoodi --execution-url http://127.0.0.1:8545 \\
-      --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --signer-key-file withdrawal.key";
+      --beacon-url http://127.0.0.1:5052 --validator 0xa99a... --signer-key-file withdrawal.key";
 
 pub(crate) const REQUEST_CONSOLIDATION: &str = "\
 The signer must be the withdrawal address of the source validators (EIP-7251). The sources exit,
@@ -233,4 +235,4 @@ own execution client, and seconds with a checkpoint.
 Example:
   capstan validator request consolidation --network hoodi \\
       --execution-url http://127.0.0.1:8545 --beacon-url http://127.0.0.1:5052 \\
-      --public-key 0xa99a...,0xb89b... --target 0xa3a3... --signer-key-file withdrawal.key";
+      --validator 412345,412346 --target 412300 --signer-key-file withdrawal.key";

@@ -1,13 +1,15 @@
 //! `capstan validator move`: running validators into SSV, to other operators, to another owner, or out.
 
 use clap::Args;
+use common::words::listed;
 use keyshares::Keyshares;
 use staking::{Move, Staking};
 
-use crate::chain::args::{ChainArgs, FundingArgs, ListenerArgs, RunwayArgs, SelectionArgs, SendArgs};
+use crate::chain::args::{ChainArgs, FundingArgs, ListenerArgs, RunwayArgs, SendArgs, account_of};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
+use crate::selection::SelectionArgs;
 
 /// Move running validators
 #[derive(Debug, Args)]
@@ -65,10 +67,10 @@ struct Risks {
 /// # Errors
 /// As `validator register` and `validator remove`; the move is not complete (exit code 3).
 pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
-    let mut named = args.selection.read()?;
+    let selection = args.selection.read()?;
     let target = match args.selection.keyshares.as_slice() {
         _ if args.out => None,
-        [_] => Some(Keyshares::new(named.drain(..).filter_map(|one| one.item).collect(), 0)),
+        [_] => Some(Keyshares::new(selection.shares(), 0)),
         _ => {
             return Err(usage(
                 "pass exactly one --keyshares file with the new shares, or pass --out to move the validators out of SSV",
@@ -82,8 +84,18 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     how.register.allow_short_runway = args.risks.runway.allow_short_runway;
     how.trust_operators = args.risks.trust_operators;
     let registry = args.stake.open_with_beacon(&args.chain, out).await?;
-    let staking = Staking::from(args.listener.add_to(registry, &args.chain, out)?);
+    let registry = args.listener.add_to(registry, &args.chain, out)?;
     let signing = args.send.signing(&args.chain, out)?;
+    let is_cluster = selection.is_cluster();
+    let named = selection.find(&registry, &args.chain, account_of(&signing)).await?;
+    if is_cluster {
+        let keys: Vec<_> = named.iter().map(|one| one.key).collect();
+        out.note(format_args!(
+            "the cluster will not name them once they are removed: resume with --validator {}",
+            listed(&keys)
+        ));
+    }
+    let staking = Staking::from(registry);
     let moved = match &target {
         Some(keyshares) => staking.move_to(keyshares, how, signing).await?,
         None => staking.move_out(&named, how, signing).await?,

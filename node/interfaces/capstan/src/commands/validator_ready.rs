@@ -11,11 +11,12 @@ use staking::{Answer, Check, DepositData, Finding, Staking};
 use types::{ForkVersion, OperatorId};
 use url::Url;
 
-use crate::chain::args::{ChainArgs, ListenerArgs, SelectionArgs};
+use crate::chain::args::{ChainArgs, ListenerArgs};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::ledger::endpoint::with_token_file;
 use crate::output::Output;
+use crate::selection::SelectionArgs;
 
 /// `capstan validator ready`
 #[derive(Debug, Args)]
@@ -38,10 +39,6 @@ pub struct ValidatorReadyArgs {
     operator_token_file: Vec<String>,
     #[command(flatten)]
     deposits: DepositArgs,
-    /// HTTP API of a beacon node, to see whether the operators' validators attest, and to read earlier
-    /// deposits and effective balances
-    #[arg(long, value_name = "URL")]
-    beacon_url: Option<String>,
     /// Effective balance of each validator in the clusters, in whole ETH, if it will be higher than the other
     /// sources show
     #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
@@ -71,7 +68,8 @@ struct DepositArgs {
     /// The deposits top up validators that already have 32 ETH
     #[arg(long, requires = "deposit_data")]
     top_up: bool,
-    /// Genesis fork version of the beacon chain, in hex. Required for deposit data with a network file
+    /// Genesis fork version of the beacon chain, in hex. Needed for deposit data with a network file and no
+    /// beacon node
     #[arg(long, value_name = "HEX")]
     fork_version: Option<ForkVersion>,
 }
@@ -102,8 +100,8 @@ fn operator_apis(args: &ValidatorReadyArgs) -> anyhow::Result<Vec<(OperatorId, U
 /// A validator is not ready (exit code 1), something is unknown (3), or the files or the chain cannot be
 /// read.
 pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
-    let (named, mut check) = (args.selection.read()?, Check::default());
-    named.iter().try_for_each(|one| one.owner().map(drop))?;
+    let selection = args.selection.read()?.with_owner(&args.chain)?;
+    let mut check = Check::default();
     (check.days, check.trust_logs) = (args.days, args.trust_logs);
     (check.observer_api, check.operator_apis) = (args.listener.url()?, operator_apis(args)?);
     let DepositArgs { deposit_data, withdrawal, credentials, top_up, fork_version } = &args.deposits;
@@ -115,12 +113,12 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
         withdrawal,
         fork_version: *fork_version,
     });
-    let stake = StakeArgs {
-        beacon_url: args.beacon_url.clone(),
-        deposit_data: Vec::new(),
-        effective_balance: args.effective_balance,
-    };
+    let stake = StakeArgs { deposit_data: Vec::new(), effective_balance: args.effective_balance };
     let registry = args.listener.add_to(stake.open(&args.chain, out).await?, &args.chain, out)?;
+    if let (Some(deposits), Some(beacon), None) = (&mut check.deposits, registry.beacon(), fork_version) {
+        deposits.fork_version = beacon.spec().await.ok().map(|spec| spec.genesis.genesis_fork_version);
+    }
+    let named = selection.find(&registry, &args.chain, None).await?;
     let report = Staking::from(registry).check(&named, &check).await?;
     out.result(&report, &report)?;
     match report.ready {

@@ -2,13 +2,15 @@
 
 use clap::Args;
 pub use staking::ValidatorsLeft;
+use staking::chain::Registry;
 use staking::chain::bulk::Work;
 use staking::{Leaving, Staking};
 use types::OperatorId;
 
-use crate::chain::args::{ChainArgs, RoundsArgs, SelectionArgs, SendArgs, committee};
+use crate::chain::args::{ChainArgs, RoundsArgs, SendArgs, account_of, committee};
 use crate::chain::stake_args::StakeArgs;
 use crate::output::Output;
+use crate::selection::{Selection, SelectionArgs};
 
 /// Validators to remove or to exit
 #[derive(Debug, Args)]
@@ -20,7 +22,7 @@ pub struct ValidatorRemoveArgs {
     #[command(flatten)]
     pub selection: SelectionArgs,
     /// Ids of the validators' operators; read from the chain by default
-    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', conflicts_with = "keyshares")]
+    #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', conflicts_with_all = ["keyshares", "cluster"])]
     pub operators: Vec<OperatorId>,
     /// How to send the calls.
     #[command(flatten)]
@@ -32,10 +34,7 @@ pub struct ValidatorRemoveArgs {
 pub struct RemoveArgs {
     #[command(flatten)]
     of: ValidatorRemoveArgs,
-    /// HTTP API of a beacon node, to check that the validators have exited
-    #[arg(long, value_name = "URL", help_heading = None)]
-    beacon_url: Option<String>,
-    /// Remove validators without that check: active ones go offline and are penalised
+    /// Remove validators without checking that they have exited: active ones go offline and are penalised
     #[arg(long, help_heading = None)]
     allow_live: bool,
     #[command(flatten, next_help_heading = None)]
@@ -47,9 +46,6 @@ pub struct RemoveArgs {
 pub struct ExitArgs {
     #[command(flatten)]
     of: ValidatorRemoveArgs,
-    /// HTTP API of a beacon node, to read when the fork Glamsterdam begins
-    #[arg(long, value_name = "URL", help_heading = None)]
-    beacon_url: Option<String>,
     /// Do not check that nodes accept the registrations. Operators sign no exit for one that they ignore
     #[arg(long, help_heading = None)]
     allow_ignored: bool,
@@ -63,11 +59,9 @@ pub struct ExitArgs {
 /// into a block.
 pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_live: args.allow_live, ..args.of.leaving(Work::Remove)? };
-    let named = args.of.selection.read()?;
-    let registry =
-        StakeArgs::of_beacon(args.beacon_url.as_deref()).open_for_call(&args.of.chain, out).await?;
-    let done =
-        Staking::from(registry).leave_as(leaving, &named, args.of.send.signing(&args.of.chain, out)?).await?;
+    let selection = args.of.selection.read()?;
+    let registry = StakeArgs::default().open_for_call(&args.of.chain, out).await?;
+    let done = args.of.leave(leaving, selection, registry, out).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }
@@ -78,14 +72,25 @@ pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
 /// As [`remove`], without the check of the beacon node; nodes ignore a registration.
 pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
-    let named = args.of.selection.read()?;
-    let beacon = StakeArgs::of_beacon(args.beacon_url.as_deref());
-    let staking = Staking::from(beacon.open_with_fork_date(&args.of.chain, out).await?);
-    let done = staking.leave_as(leaving, &named, args.of.send.signing(&args.of.chain, out)?).await?;
+    let selection = args.of.selection.read()?;
+    let registry = StakeArgs::default().open_with_fork_date(&args.of.chain, out).await?;
+    let done = args.of.leave(leaving, selection, registry, out).await?;
     out.result(&done, &done)
 }
 
 impl ValidatorRemoveArgs {
+    async fn leave(
+        &self,
+        leaving: Leaving,
+        selection: Selection,
+        registry: Registry,
+        out: Output,
+    ) -> anyhow::Result<ValidatorsLeft> {
+        let signing = self.send.signing(&self.chain, out)?;
+        let named = selection.find(&registry, &self.chain, account_of(&signing)).await?;
+        Ok(Staking::from(registry).leave_as(leaving, &named, signing).await?)
+    }
+
     fn leaving(&self, work: Work) -> anyhow::Result<Leaving> {
         let operators = (!self.operators.is_empty()).then(|| committee(&self.operators)).transpose()?;
         Ok(Leaving { work, operators, allow_live: false, allow_ignored: false })

@@ -3,14 +3,15 @@
 use alloy_primitives::U256;
 use clap::{Args, Subcommand};
 use common::words::plural;
-use staking::{Amount, Asset, Request, RequestLimits};
-use types::PublicKeyBytes;
+use staking::{Amount, Asset, Request, RequestLimits, Staking};
 
 use super::staking_help as help;
-use super::validator_status::BeaconSelectionArgs;
-use crate::chain::args::SendArgs;
+use crate::chain::amounts::{payment, request_fee};
+use crate::chain::args::{ChainArgs, SendArgs, account_of};
+use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
+use crate::selection::{Name, SelectionArgs, key_of};
 
 /// `capstan validator request ...`
 #[derive(Debug, Subcommand)]
@@ -22,7 +23,7 @@ pub enum RequestCommand {
     #[command(after_long_help = help::REQUEST_WITHDRAWAL)]
     Withdrawal {
         /// Amount per validator, such as 8eth
-        #[arg(long, value_name = "AMOUNT")]
+        #[arg(long, value_name = "AMOUNT", value_parser = payment)]
         amount: Amount,
         /// Withdraw even if a validator has a pending withdrawal
         #[arg(long)]
@@ -37,9 +38,9 @@ pub enum RequestCommand {
     /// Consolidate validators: move their whole stake to a target validator
     #[command(after_long_help = help::REQUEST_CONSOLIDATION)]
     Consolidation {
-        /// The public key of the 0x02 validator that gets the stake
-        #[arg(long, value_name = "KEY")]
-        target: PublicKeyBytes,
+        /// The 0x02 validator that gets the stake
+        #[arg(long, value_name = "KEY|INDEX")]
+        target: Name,
         /// Accept a target with another withdrawal address, which then owns the stake
         #[arg(long)]
         allow_other_address: bool,
@@ -60,9 +61,11 @@ pub enum RequestCommand {
 #[derive(Debug, Args)]
 pub struct RequestArgs {
     #[command(flatten)]
-    validators: BeaconSelectionArgs,
+    chain: ChainArgs,
+    #[command(flatten)]
+    selection: SelectionArgs,
     /// Maximum system contract fee per request; 0.0001eth by default
-    #[arg(long, value_name = "AMOUNT")]
+    #[arg(long, value_name = "AMOUNT", value_parser = request_fee)]
     max_fee: Option<Amount>,
     /// Skip ineligible validators and continue with the rest; the exit code is then 1
     #[arg(long)]
@@ -76,35 +79,37 @@ pub struct RequestArgs {
 /// # Errors
 /// The beacon chain would ignore a request; its fee is too high; a transaction does not get into a block.
 pub async fn run(command: &RequestCommand, out: Output) -> anyhow::Result<()> {
+    let (RequestCommand::Exit(args)
+    | RequestCommand::Compounding(args)
+    | RequestCommand::Withdrawal { args, .. }
+    | RequestCommand::Consolidation { args, .. }) = command;
     let mut limits = RequestLimits::default();
-    let (request, args) = match command {
-        RequestCommand::Exit(args) => (Request::Exit, args),
-        RequestCommand::Withdrawal { amount, allow_repeat, args } => {
-            limits.allow_repeat = *allow_repeat;
-            (Request::Withdrawal { gwei: whole_gwei(*amount)? }, args)
-        }
-        RequestCommand::Compounding(args) => (Request::Compounding, args),
-        RequestCommand::Consolidation {
-            target,
-            allow_other_address,
-            allow_short_runway,
-            trust_logs,
-            args,
-        } => {
-            limits.trust_logs = *trust_logs;
-            (limits.allow_other_address, limits.allow_short_runway) =
-                (*allow_other_address, *allow_short_runway);
-            (Request::Consolidation { target: *target }, args)
-        }
-    };
+    limits.skip_unfit = args.skip_unfit;
     if let Some(fee) = args.max_fee {
         limits.max_fee = fee.of(Asset::Eth)?.units;
     }
-    let (staking, named) = args.validators.open(out).await?;
-    limits.skip_unfit = args.skip_unfit;
+    let selection = args.selection.read()?;
+    let registry = StakeArgs::default().open_with_beacon(&args.chain, out).await?;
+    let request = match command {
+        RequestCommand::Exit(_) => Request::Exit,
+        RequestCommand::Withdrawal { amount, allow_repeat, .. } => {
+            limits.allow_repeat = *allow_repeat;
+            Request::Withdrawal { gwei: whole_gwei(*amount)? }
+        }
+        RequestCommand::Compounding(_) => Request::Compounding,
+        RequestCommand::Consolidation {
+            target, allow_other_address, allow_short_runway, trust_logs, ..
+        } => {
+            limits.trust_logs = *trust_logs;
+            limits.allow_other_address = *allow_other_address;
+            limits.allow_short_runway = *allow_short_runway;
+            Request::Consolidation { target: key_of(*target, &registry, &args.chain).await? }
+        }
+    };
+    let signing = args.send.signing(&args.chain, out)?;
+    let named = selection.find(&registry, &args.chain, account_of(&signing)).await?;
     let keys: Vec<_> = named.iter().map(|one| one.key).collect();
-    let done =
-        staking.request(request, &keys, limits, args.send.signing(&args.validators.chain, out)?).await?;
+    let done = Staking::from(registry).request(request, &keys, limits, signing).await?;
     out.result(&done, &done)?;
     match done.unfit.len() {
         0 => Ok(()),

@@ -53,9 +53,6 @@ pub struct ValidatorSplitArgs {
     /// The shares are for `capstan validator move`, so the validators may already be registered by the owner
     #[arg(long)]
     pub moving: bool,
-    /// HTTP API of a beacon node, to read when the fork Glamsterdam begins
-    #[arg(long, value_name = "URL")]
-    pub beacon_url: Option<String>,
     /// Version to write in the file: by default v1.2.0 before the fork Glamsterdam, and v2.0.0 from it on.
     /// v1.1.0 is v1.2.0 for ssv-keys 1.1, which reads only its own version
     #[arg(long, value_name = "VERSION", value_parser = ["v1.1.0", PLAIN_VERSION, PROVEN_VERSION])]
@@ -85,6 +82,8 @@ pub struct ValidatorsSplit {
     pub registrations_before: u64,
     /// Blocks that may hold a registration of the owner which the execution client left out.
     pub unchecked_blocks: u64,
+    /// The shares are for `validator move`.
+    pub is_moving: bool,
 }
 
 /// A numbered keyshares file, which one transaction registers.
@@ -113,13 +112,13 @@ impl fmt::Display for ValidatorsSplit {
         for validator in &self.validators {
             writeln!(f, "nonce {:>5}  {}", validator.owner_nonce, validator.public_key)?;
         }
-        let (count, file, owner) = (self.validators.len(), self.file.display(), self.owner);
-        write!(
-            f,
-            "{} in {file}: register {} as {owner} ",
-            plural(count, "validator"),
-            by_count(count, "it", "them")
-        )?;
+        let count = self.validators.len();
+        let them = by_count(count, "it", "them");
+        write!(f, "{} in {}: ", plural(count, "validator"), self.file.display())?;
+        match self.is_moving {
+            true => write!(f, "move {them} with `capstan validator move`, for {} ", self.owner)?,
+            false => write!(f, "register {them} as {} ", self.owner)?,
+        }
         match self.registrations_before {
             0 => f.write_str("before any other registration by this account")?,
             before => write!(f, "after exactly {} by this account", plural(before, "other registration"))?,
@@ -128,6 +127,13 @@ impl fmt::Display for ValidatorsSplit {
             return Ok(());
         }
         let count = self.batches.len();
+        if self.is_moving {
+            // Whoever registers the numbered files with another tool skips the wait for the old signer.
+            return write!(
+                f,
+                "\nThe move registers them in {count} transactions, from this one file, and needs no numbered file."
+            );
+        }
         write!(
             f,
             "\nThis takes {count} transactions, which `capstan validator register` sends from this one file. For tools that \
@@ -170,8 +176,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let password = Arc::new(password::from_file(&args.password_file, out)?);
     let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();
     args.chain.tell_default(out)?;
-    let registry =
-        StakeArgs::of_beacon(args.beacon_url.as_deref()).open_with_fork_date(&args.chain, out).await?;
+    let registry = StakeArgs::default().open_with_fork_date(&args.chain, out).await?;
     // Opening the keystores takes long, so what can fail about the files is tried first.
     let layout = registry.layout_within(Duration::ZERO).await?;
     plan_files(args, &split, count, layout)?;
@@ -196,6 +201,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
         validators,
         registrations_before,
         unchecked_blocks,
+        is_moving: args.moving,
     })
 }
 
@@ -251,7 +257,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_validator_and_one_registration_are_singular() {
+    fn the_next_step_is_named_and_in_the_singular_for_one_validator() {
         let one =
             SplitValidator { public_key: PublicKeyBytes([1; 48]), owner_nonce: 1, operators: Vec::new() };
         let done = ValidatorsSplit {
@@ -262,9 +268,15 @@ mod tests {
             validators: vec![one],
             registrations_before: 1,
             unchecked_blocks: 0,
+            is_moving: false,
         };
         let text = done.to_string();
         assert!(text.contains("1 validator in out.json: register it as"), "{text}");
         assert!(text.contains("exactly 1 other registration by"), "{text}");
+        let text = ValidatorsSplit { is_moving: true, ..done }.to_string();
+        assert!(
+            text.contains("move it with `capstan validator move`") && !text.contains("register"),
+            "{text}"
+        );
     }
 }

@@ -3,14 +3,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use api::VALIDATOR_STATES;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use common::table::{WIDTH, wrap};
 use common::words::{listed, plural};
+use types::status::ValidatorCondition;
 
+use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
+use crate::selection::at_node::named_validators;
+use crate::selection::{Named, NamingArgs};
 
 /// `capstan validators`
 #[derive(Debug, Args)]
@@ -33,11 +36,11 @@ Exit codes:
   3 the data directory is locked by an unresponsive node")]
 pub struct ValidatorsArgs {
     /// Only validators in this state
-    #[arg(long, value_name = "STATE", value_parser = PossibleValuesParser::new(VALIDATOR_STATES))]
+    #[arg(long, value_name = "STATE", value_parser = PossibleValuesParser::new(ValidatorCondition::ALL.map(ValidatorCondition::name)))]
     pub state: Option<String>,
-    /// Only this validator, by index or public key
-    #[arg(long, value_name = "INDEX|0xKEY")]
-    pub validator: Option<String>,
+    /// Only these validators
+    #[command(flatten)]
+    pub validators: NamingArgs,
     /// Only validators of this owner
     #[arg(long, value_name = "0xADDRESS")]
     pub owner: Option<String>,
@@ -60,17 +63,38 @@ pub struct ValidatorsArgs {
 /// # Errors
 /// No node can be asked, or it refuses the filters.
 pub async fn run(args: &ValidatorsArgs, out: Output) -> anyhow::Result<()> {
+    let named = args.validators.read()?;
     let source = Source::answering(&args.place).await?;
-    let query = [
-        ("state", args.state.clone()),
-        ("validator", args.validator.clone()),
-        ("owners", args.owner.clone()),
-        ("subclusters", args.operators.clone()),
-        ("after", args.after.clone()),
-        ("limit", Some(args.limit.to_string())),
-    ];
-    let found = source.validators(&query).await?;
+    let mut filters = vec![("state", args.state.clone()), ("subclusters", args.operators.clone())];
+    let mut owners = args.owner.clone();
+    if let Named::Cluster(cluster) = &named {
+        let [(_, owner), committee] = cluster.parameters();
+        if owner.is_some() && owners.is_some() {
+            return Err(usage("--cluster names its owner already: omit --owner"));
+        }
+        owners = owners.or(owner);
+        filters.push(committee);
+    }
+    filters.push(("owners", owners));
+    let found = match named {
+        Named::List(names) => page(named_validators(&source, &names, &filters).await?, args),
+        Named::Nothing | Named::Cluster(_) => {
+            filters.extend([("after", args.after.clone()), ("limit", Some(args.limit.to_string()))]);
+            source.validators(&filters).await?
+        }
+    };
     out.result(&found, Listed(&found))
+}
+
+/// The page that `args` ask for, of validators that may have taken several requests.
+fn page(mut validators: Vec<api::Validator>, args: &ValidatorsArgs) -> api::Validators {
+    let total = validators.len();
+    let after = args.after.as_deref().unwrap_or_default().to_ascii_lowercase();
+    validators.retain(|one| one.public_key > after);
+    let has_more = validators.len() > args.limit;
+    validators.truncate(args.limit);
+    let next = validators.last().filter(|_| has_more).map(|last| last.public_key.clone());
+    api::Validators { validators, total, next }
 }
 
 struct Listed<'a>(&'a api::Validators);

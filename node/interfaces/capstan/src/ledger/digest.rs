@@ -5,10 +5,10 @@ use std::fmt::{self, Display};
 
 use common::table::{Column, Table};
 use duty::{FailureReason, Warning};
-use journal::{DutyRecord, DutyRole, Outcome, Selection};
+use journal::{DutyRecord, Outcome};
 use schemars::JsonSchema;
 use serde::Serialize;
-use types::{PublicKeyBytes, Slot, ValidatorIndex};
+use types::Slot;
 
 use super::common::{Failures, increment};
 use super::words::{duties, seconds};
@@ -22,49 +22,6 @@ pub struct Listing {
     pub warned: bool,
     /// At most this many, the latest.
     pub limit: usize,
-}
-
-/// A validator, by index or by key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Validator {
-    /// Its index.
-    Index(ValidatorIndex),
-    /// Its key.
-    Key(PublicKeyBytes),
-}
-
-/// Invalid validator argument.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("expected a validator index or public key (0x and 96 hex digits)")]
-pub struct NoValidator;
-
-impl std::str::FromStr for Validator {
-    type Err = NoValidator;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wrong = || NoValidator;
-        match text.strip_prefix("0x") {
-            Some(digits) => {
-                let mut key = [0; 48];
-                hex::decode_to_slice(digits, &mut key).map_err(|_| wrong())?;
-                Ok(Self::Key(PublicKeyBytes(key)))
-            }
-            None => text.parse().map(|index| Self::Index(ValidatorIndex(index))).map_err(|_| wrong()),
-        }
-    }
-}
-
-/// Selects the duties of these validators, or of all if there are none.
-#[must_use]
-pub fn selection(validators: &[Validator], role: Option<DutyRole>) -> Selection {
-    let mut selection = Selection { roles: role.into_iter().collect(), ..Selection::default() };
-    for validator in validators {
-        match validator {
-            Validator::Index(index) => selection.indices.insert(*index),
-            Validator::Key(key) => selection.keys.insert(*key),
-        };
-    }
-    selection
 }
 
 impl Listing {

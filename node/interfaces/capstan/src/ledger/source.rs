@@ -23,7 +23,7 @@ const MAX_ANSWER: usize = 1 << 30;
 /// Duty records in one page of a range: about 5 MB.
 const RECORDS_AT_ONCE: usize = 5_000;
 /// Most validators that a request names; the node takes 64 KiB of request line and headers.
-const MAX_NAMED: usize = 500;
+pub(crate) const MAX_NAMED: usize = 500;
 
 /// Which node.
 #[derive(Debug, Clone, Default, Args)]

@@ -10,8 +10,11 @@ use api::{
 use journal::DutyRecord;
 use rewards::{Books, Tally};
 use serde_json::json;
+use test_support::anvil::network_file;
+use test_support::beacon_chain::{BeaconChain, Config, ETHER, credentials};
+use test_support::http::background;
 use tokio::runtime::Runtime;
-use types::{Address, Epoch, Root, Slot};
+use types::{Address, Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::history::signed;
 use crate::support::Place;
@@ -82,7 +85,7 @@ fn start(newest: Sums) -> (Runtime, String) {
     serve(Node { newest })
 }
 
-fn serve(node: impl NodeView) -> (Runtime, String) {
+pub fn serve(node: impl NodeView) -> (Runtime, String) {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let server = runtime.block_on(Server::bind("127.0.0.1:0".parse().unwrap())).unwrap();
@@ -105,12 +108,14 @@ fn a_long_time_is_asked_for_in_parts_and_unknown_epochs_are_in_no_sum() {
     assert_eq!((all.total.known, all.clusters[0].sums.gwei.as_ref().unwrap().earned), (600, -1_800));
     let (_, text) = run(&url, "--epochs 3");
     assert!(
-        text.starts_with("epochs 598 to 600: earned -0.000000006 of 0.000000020 ETH, lost 0.000000026\n"),
+        text.starts_with(
+            "epochs 598 to 600: earned -0.000000006 of an estimated 0.000000020 ETH, lost about 0.000000026\n"
+        ),
         "{text}"
     );
     assert!(text.contains("1 of 3 epochs") && text.contains("not_decided  0.000000026"), "{text}");
     assert!(
-        text.contains("would have paid 0.000000140 ETH") && text.contains("unknown payload value: 2"),
+        text.contains("would have paid about 0.000000140 ETH") && text.contains("unknown payload value: 2"),
         "{text}"
     );
     assert!(run(&url, "--operator 7").1.contains("no rewards are known"));
@@ -237,6 +242,29 @@ fn a_stopped_node_s_books_are_read_and_its_days_survive_a_restore() {
     {
         let ended = place.run(&format!("rewards --data-dir {words}").split(' ').collect::<Vec<_>>());
         assert_eq!(ended.code, 2, "{words}: {}", ended.stderr);
+    }
+}
+
+#[test]
+fn a_key_is_looked_up_at_the_configured_beacon_node_and_never_means_all() {
+    let place = stopped();
+    let beacon = background(BeaconChain::start(Config::new(31337, 12)));
+    let key = |n: u8| PublicKeyBytes([n; 48]);
+    let indices =
+        [1, 2, 3, 4, 5, 6].map(|n| beacon.activate(key(n), credentials(1, Address::ZERO), 32 * ETHER));
+    let five = key(u8::try_from(indices.iter().position(|index| *index == 5).unwrap()).unwrap() + 1);
+    place.write("network.toml", &network_file(31337, 12), 0o600);
+    let config =
+        format!("data_dir = 'data'\nnetwork.file = 'network.toml'\nbeacon.urls = ['{}']", beacon.url());
+    place.write("capstan.toml", &config, 0o600);
+    let run = |words: String| {
+        place.run(&Vec::from_iter(format!("rewards --data-dir data --json {words}").split(' ')))
+    };
+    let by_index = run("--validator 5".to_owned());
+    assert_eq!(run(format!("--validator {five} --config capstan.toml")).stdout, by_index.stdout);
+    assert!(by_index.code == 0 && run("--validator 4".to_owned()).stdout != by_index.stdout);
+    for words in [format!("--validator {five}"), format!("--validator {} --config capstan.toml", key(9))] {
+        assert_eq!(run(words).code, 2);
     }
 }
 

@@ -43,14 +43,10 @@ impl Amount {
         }
     }
 
-    /// Returns a warning if the amount has no unit and is too small to be meant as base units.
+    /// In base units of whichever asset.
     #[doc(hidden)]
-    pub fn doubt(self) -> Option<String> {
-        let units = self.units;
-        (self.asset.is_none() && !units.is_zero() && units < U256::from(1_000_000_000_u64)).then(|| {
-            format!("warning: an amount without a unit is in base units (wei), so {units} is almost zero. For whole tokens write \
-                 {units}eth or {units}ssv")
-        })
+    pub const fn units(self) -> U256 {
+        self.units
     }
 }
 

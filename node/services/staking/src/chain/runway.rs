@@ -24,15 +24,15 @@ pub struct Outlook {
     pub funds: Funds,
     /// Why the real effective balance may be larger: [`Error::NoBeacon`] or [`Error::Beacon`].
     pub unknown: Option<Error>,
-    /// New validators have no stake yet, and count as 32 ether. `validator ready` weighs their deposits.
-    pub awaits_deposits: bool,
+    /// Stake may come that no source shows, as for validators that await their deposit.
+    pub may_grow: bool,
 }
 
 impl Outlook {
     /// Of validators that have their stake.
     #[must_use]
     pub const fn new(funds: Funds, unknown: Option<Error>) -> Self {
-        Self { funds, unknown, awaits_deposits: false }
+        Self { funds, unknown, may_grow: false }
     }
 
     /// The funds, for figures that are only shown.
@@ -56,7 +56,7 @@ impl Outlook {
     /// Whether the cluster's fees depend on a balance that is not known.
     #[must_use]
     pub fn is_doubtful(&self) -> bool {
-        (self.unknown.is_some() || self.awaits_deposits)
+        (self.unknown.is_some() || self.may_grow)
             && self.funds.asset == Asset::Eth
             && !self.funds.burn_rate.is_zero()
     }
@@ -115,6 +115,30 @@ impl Registry {
         Risk::ShortRunway.rule_out(is_waived, async { self.check_runway(&runway, after) }).await?;
         self.out.note(format_args!("{runway}"));
         Ok(runway)
+    }
+
+    /// As [`Self::must_leave_runway`], after a withdrawal. A stake that is not deposited yet may be any, and
+    /// nothing weighs it again once the money is gone.
+    ///
+    /// # Errors
+    /// As [`Self::must_leave_runway`].
+    pub async fn must_keep_runway(
+        &self,
+        ids: &[OperatorId],
+        after: Outlook,
+        is_waived: bool,
+    ) -> Result<Runway> {
+        let blocks = self.blocks_in(SHORT_RUNWAY_DAYS);
+        let seems_enough = after.unknown.is_none() && after.funds.deposit_for(blocks).is_zero();
+        if !is_waived && seems_enough && after.may_end_within(blocks) {
+            let why = format!(
+                "cluster {} has validators that await their deposit, and cannot pay for {MAX_ETHER} ETH in each: state their stake with \
+                 --deposit-data or --effective-balance",
+                listed(ids)
+            );
+            return Err(ChainError::ShortRunway(why).into());
+        }
+        self.must_leave_runway(ids, after, is_waived).await
     }
 
     fn runway(&self, ids: &[OperatorId], outlook: &Outlook) -> Runway {

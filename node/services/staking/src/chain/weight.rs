@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use alloy_primitives::U256;
-use api_client::{GWEI_PER_ETHER, MAX_ETHER, MIN_ETHER, QueuedDeposit, Stake, ether_of_each};
+use api_client::{COMPOUNDING, GWEI_PER_ETHER, MAX_ETHER, MIN_ETHER, QueuedDeposit, Stake, ether_of_each};
 use common::words::{listed, plural};
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::Books;
-use types::{OperatorId, PublicKeyBytes};
+use types::{Epoch, OperatorId, PublicKeyBytes};
 
 use super::beacon::{Beacon, BeaconFailure};
 use super::error::ChainError;
@@ -47,6 +47,8 @@ pub struct Weight {
     pub assumed: usize,
     /// Largest balance, in ether.
     pub largest: u64,
+    /// Some validator [awaits its deposit](awaits_deposit), so `ether` is only the least that it will be.
+    pub may_grow: bool,
 }
 
 impl Weight {
@@ -54,13 +56,32 @@ impl Weight {
     fn of_count(count: u32, each: Option<u64>) -> Self {
         let largest = each.unwrap_or(MIN_ETHER);
         let assumed = if each.is_some() { 0 } else { usize::try_from(count).unwrap_or(usize::MAX) };
-        Self { ether: largest * u64::from(count), assumed, largest }
+        Self { ether: largest * u64::from(count), assumed, largest, may_grow: assumed > 0 }
     }
 
     /// Total ether if each validator of unknown balance has `each` ether.
     fn ether_assuming(self, each: u64) -> u64 {
         self.ether + each.saturating_sub(MIN_ETHER) * u64::try_from(self.assumed).unwrap_or(0)
     }
+}
+
+/// Whether a validator's stake is still to come, and may be more than 32 ether: it has no deposit, or
+/// compounds and has too little to be activated.
+#[must_use]
+pub fn awaits_deposit(stake: &Stake) -> bool {
+    let Some(credentials) = stake.credentials() else { return true };
+    let is_activated =
+        stake.validator.as_ref().is_some_and(|one| one.activation_epoch != Epoch::FAR_FUTURE.get());
+    credentials.0[0] == COMPOUNDING && !is_activated && stake.deposited() < MIN_ETHER * GWEI_PER_ETHER
+}
+
+/// What a cluster's registered validators will be charged for.
+struct Registered {
+    ether: u64,
+    /// As in [`Outlook`].
+    unknown: Option<Error>,
+    /// As in [`Outlook`].
+    may_grow: bool,
 }
 
 /// Validators that are to join a cluster.
@@ -188,22 +209,23 @@ impl Registry {
             let known = stake.credentials().map(|_| seen).max(each);
             weight.ether += known.unwrap_or(MIN_ETHER);
             weight.assumed += usize::from(known.is_none());
+            weight.may_grow |= each.is_none() && awaits_deposit(stake);
             weight.largest = weight.largest.max(known.unwrap_or(MIN_ETHER));
         }
         weight
     }
 
-    /// Total ether of a cluster's registered validators, and why it may be more. `beside` is the largest new
-    /// one's. Logs assumptions.
+    /// Weighs a cluster's registered validators. `beside` is the largest new one's ether. Logs assumptions.
     async fn registered_ether(
         &self,
         history: &History,
         ids: &[OperatorId],
         each: Option<u64>,
         beside: u64,
-    ) -> Result<(u64, Option<Error>)> {
+    ) -> Result<Registered> {
         let (keys, cluster) = (history.validators_of(ids), history.cluster(ids));
         let (weight, unknown) = self.weigh(&keys, each).await;
+        let may_grow = weight.may_grow;
         // Deposits are only a lower bound for validators that have been running.
         let lacks_balances = self.beacon().is_none() && each.is_none() && !keys.is_empty();
         let unknown = unknown.or(lacks_balances.then_some(Error::NoBeacon));
@@ -217,7 +239,7 @@ impl Registry {
                 );
                 self.note_assumption(ids, &assumed, &self.remedy(&[], true));
             }
-            return Ok((weight.ether_assuming(presumed), None));
+            return Ok(Registered { ether: weight.ether_assuming(presumed), unknown, may_grow });
         }
         if matches!(unknown, Some(Error::NoBeacon)) && weight.assumed > 0 {
             let assumed = format!(
@@ -230,13 +252,13 @@ impl Registry {
         let added = deposits.map(|deposit| deposit.amount / GWEI_PER_ETHER).fold(0, u64::saturating_add);
         let count = u64::from(cluster.cluster.validator_count);
         if added == 0 || self.asset() != Asset::Eth || !cluster.cluster.active {
-            return Ok((weight.ether, unknown));
+            return Ok(Registered { ether: weight.ether, unknown, may_grow });
         }
         // If the oracles reported more than the minimum, deposits may be top-ups of that.
         let reported = self.effective_balance(history.owner, &cluster).await?;
         let topped_up = reported.saturating_add(added).min(MAX_ETHER * count);
         let ether = if reported > MIN_ETHER * count { weight.ether.max(topped_up) } else { weight.ether };
-        Ok((ether, unknown))
+        Ok(Registered { ether, unknown, may_grow })
     }
 
     /// Recomputes `funds` for `ether` of effective balance, if that costs more.
@@ -277,7 +299,8 @@ impl Registry {
         if now.asset != Asset::Eth {
             return Ok(Outlook::new(now, None));
         }
-        let (ether, unknown) = self.registered_ether(history, ids, self.sources.each, 0).await?;
+        let Registered { ether, unknown, may_grow } =
+            self.registered_ether(history, ids, self.sources.each, 0).await?;
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
             self.out.warn(format_args!(
@@ -285,7 +308,7 @@ impl Registry {
                 listed(ids)
             ));
         }
-        Ok(Outlook::new(later, unknown))
+        Ok(Outlook { funds: later, unknown, may_grow })
     }
 
     /// Quotes a new or existing cluster with more validators, once the oracles have reported. Logs its
@@ -319,11 +342,12 @@ impl Registry {
         }
         // A stated balance applies to the new validators, if any.
         let (each, beside) = if count == 0 { (each, 0) } else { (None, new.largest) };
-        let (old, old_unknown) = self.registered_ether(history, ids, each, beside).await?;
-        let unknown = new_unknown.or(old_unknown);
-        let mut quote =
-            self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether), unknown).await?;
-        quote.outlook.awaits_deposits = new.assumed > 0;
+        let old = self.registered_ether(history, ids, each, beside).await?;
+        let unknown = new_unknown.or(old.unknown);
+        let mut quote = self
+            .quote_at(history.owner, &history.cluster(ids), old.ether, (count, new.ether), unknown)
+            .await?;
+        quote.outlook.may_grow = new.may_grow || old.may_grow;
         Ok(quote)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::Address;
-use api_client::{MIN_ETHER, Stake};
+use api_client::Stake;
 use common::words::{listed, plural};
 use contracts_abi::ClusterRef;
 use types::{OperatorId, PublicKeyBytes};
@@ -73,7 +73,7 @@ pub async fn check(
     let named = |(answer, words): Verdict| {
         (answer, format!("cluster {} of {} {words}", listed(&cluster.operators), cluster.owner))
     };
-    let mut funded = named(judge_runway(registry, &funds, days));
+    let mut funded = named(judge_runway(registry, &funds, days, weight.may_grow));
     if funds.burn_rate > cluster.funds.burn_rate {
         funded.1 = format!("once the oracles report {} ETH, {}", weight.ether, funded.1);
     }
@@ -87,7 +87,8 @@ pub async fn check(
     Ok(())
 }
 
-fn judge_runway(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
+fn judge_runway(registry: &Registry, funds: &Funds, days: u32, may_grow: bool) -> Verdict {
+    let bound = if may_grow && funds.asset == Asset::Eth { "at most " } else { "" };
     let missing = funds.asset.money(funds.deposit_for(registry.blocks_in(days)));
     match registry.runway_days(funds) {
         _ if funds.is_liquidated => (Answer::No, "is liquidated: reactivate it".to_owned()),
@@ -98,29 +99,27 @@ fn judge_runway(registry: &Registry, funds: &Funds, days: u32) -> Verdict {
                 plural(days, "day")
             ),
         ),
-        Some(left) if !missing.units.is_zero() => {
-            (Answer::No, format!("has a runway of {}: {missing} more needed for {days}", plural(left, "day")))
-        }
-        Some(left) => (Answer::Yes, format!("has a runway of {}", plural(left, "day"))),
+        Some(left) if !missing.units.is_zero() => (
+            Answer::No,
+            format!("has a runway of {bound}{}: {missing} more needed for {days}", plural(left, "day")),
+        ),
+        Some(left) => (Answer::Yes, format!("has a runway of {bound}{}", plural(left, "day"))),
         None => (Answer::Yes, "pays no fees".to_owned()),
     }
 }
 
-fn judge_stake(Weight { ether, assumed, largest }: Weight, doubt: Option<String>) -> Verdict {
+fn judge_stake(Weight { ether, assumed, may_grow, .. }: Weight, doubt: Option<String>) -> Verdict {
     let validators = plural(assumed, "validator");
+    // The first of two deposits activates nothing, and the second is checked before it is made.
+    let bound = if may_grow { "at least " } else { "" };
     match doubt {
-        _ if assumed == 0 => (Answer::Yes, format!("has {ether} ETH of effective balance")),
+        _ if assumed == 0 => (Answer::Yes, format!("has {bound}{ether} ETH of effective balance")),
         Some(why) => (Answer::Unknown, format!("has {validators} of unknown effective balance: {why}")),
-        None if largest > MIN_ETHER => (
+        None => (
             Answer::Unknown,
             format!(
-                "has {validators} without a deposit, and others above 32 ETH: give all keyshares and deposit data together, or \
-                 --effective-balance"
+                "has {validators} without a deposit: give all keyshares and deposit data together, or --effective-balance"
             ),
-        ),
-        None => (
-            Answer::Yes,
-            format!("has {ether} ETH of effective balance, assuming 32 for {validators} without a deposit"),
         ),
     }
 }

@@ -34,6 +34,8 @@ const PROPOSER_WEIGHT: u128 = 8;
 pub struct MoveCost {
     /// Estimate's slot.
     pub slot: Slot,
+    /// Always true: no amount here is exact.
+    pub is_estimate: bool,
     /// The assumed downtime, in epochs.
     pub epochs: u64,
     /// Missed rewards and penalties for attestations, sync committees and the known proposals. Gas and the
@@ -143,7 +145,7 @@ impl Mover<'_> {
     /// move.
     pub(super) async fn cost(&self, keys: &[PublicKeyBytes], epochs: u64, gas: U256) -> (MoveCost, Schedule) {
         let (rules, now) = (&self.registry.rules, self.beacon.epoch(&self.registry.rules));
-        let mut cost = MoveCost { epochs, ..MoveCost::default() };
+        let mut cost = MoveCost { epochs, is_estimate: true, ..MoveCost::default() };
         let validators = self.beacon.nodes().balances(keys).await;
         let mut validators =
             cost.ok_or_record(validators.map_err(|error| format!("the stake is not known: {error}")));

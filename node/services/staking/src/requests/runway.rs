@@ -10,7 +10,7 @@ use types::PublicKeyBytes;
 use super::fit::BeaconState;
 use super::{Request, RequestLimits, ether};
 use crate::chain::history::History;
-use crate::chain::{ChainError, Outlook, Proof, Registry, Runway};
+use crate::chain::{ChainError, Outlook, Proof, Registry, Runway, awaits_deposit};
 use crate::{Result, grouped};
 
 const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
@@ -125,7 +125,7 @@ pub(super) async fn check(
         ))
         .into());
     }
-    let outlook = Outlook::new(after, None);
+    let outlook = Outlook { funds: after, unknown: None, may_grow: stakes.iter().any(awaits_deposit) };
     Ok(Some(if after.burn_rate > before.burn_rate {
         registry.must_leave_runway(&ids, outlook, is_waived).await?
     } else {

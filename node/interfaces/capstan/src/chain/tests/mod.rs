@@ -116,7 +116,7 @@ impl World {
             chain: self.chain(),
             key: Some(self.path(&name)),
             password_file: None,
-            fee: alloy_primitives::U256::ZERO.into(),
+            fee: "0".parse().unwrap(),
             private: false,
             send: self.signed_by(0),
         }
@@ -144,7 +144,6 @@ impl World {
             password_file: self.path("password"),
             first_nonce: None,
             moving: false,
-            beacon_url: None,
             file_version: None,
             spread: Vec::new(),
             out: self.path(out),

@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use ::staking::chain::bulk::BatchOutcome;
 use ::staking::chain::history::History;
 use ::staking::chain::{Outcome, Proof};
-use alloy_primitives::U256;
 use contracts_abi::{RegistryEvent, decode, topic};
 use crypto::keystore::encrypt_operator_key;
 use crypto::owner_nonce;
@@ -138,7 +137,7 @@ async fn an_operator_registers_from_an_encrypted_key_file() {
     let mut args = world.operator_args(0);
     args.key = Some(world.path("encrypted.json"));
     args.password_file = Some(world.path("password"));
-    args.fee = U256::from(500).into();
+    args.fee = "500wei".parse().unwrap();
     args.private = true;
     let done = operator_register::register(&args, OUT).await.unwrap();
     assert!(matches!(done.outcome, OperatorRegistered::Sent { operator_id: 1, .. }));
@@ -165,7 +164,7 @@ async fn an_operator_registers_by_its_configuration_though_the_first_client_is_d
     operator_register::register(&args, OUT).await.unwrap();
     let found = world.registry().await.operator_with_key(&OPERATORS[0].public_key().to_base64()).await;
     assert!(found.unwrap().is_some());
-    assert_eq!(args.chain.beacon_urls(None).unwrap(), ["http://a:1"]);
+    assert_eq!(args.chain.beacon_urls().unwrap(), ["http://a:1"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,7 +20,8 @@ use staking::{Risk, Staking, TopUp};
 use types::OperatorId;
 
 use super::help;
-use crate::chain::args::{CallArgs, FundingArgs, RunwayArgs, call_and_print, committee, warn_if_unitless};
+use crate::chain::amounts::payment;
+use crate::chain::args::{CallArgs, FundingArgs, RunwayArgs, call_and_print, committee};
 use crate::chain::stake_args::StakeArgs;
 use crate::exit::{Exit, coded, reported};
 use crate::output::Output;
@@ -83,10 +84,8 @@ pub struct OpenArgs {
 
 #[derive(Debug, Args)]
 pub struct LiquidateArgs {
-    /// HTTP API of a beacon node, to check that the validators of your own cluster have exited
-    #[arg(long, value_name = "URL")]
-    beacon_url: Option<String>,
-    /// Liquidate your own cluster without that check: active validators go offline and are penalised
+    /// Liquidate your own cluster without checking that its validators have exited: active ones go offline
+    /// and are penalised
     #[arg(long)]
     allow_live: bool,
     #[command(flatten)]
@@ -109,8 +108,8 @@ pub struct DepositArgs {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("how_much").required(true))]
 pub struct WithdrawArgs {
-    /// The amount, in base units or like 0.5eth
-    #[arg(long, value_name = "AMOUNT", group = "how_much")]
+    /// The amount, like 0.5eth or in base units
+    #[arg(long, value_name = "AMOUNT", value_parser = payment, group = "how_much")]
     amount: Option<Amount>,
     /// Withdraw everything above a runway of this many days
     #[arg(long, value_name = "N", group = "how_much", value_parser = clap::value_parser!(u32).range(1..))]
@@ -200,9 +199,7 @@ impl CallCommand {
         match self {
             Self::Reactivate(args) | Self::Migrate(args) => args.pay.stake.open_for_call(chain, out).await,
             Self::Withdraw(args) => args.stake.open_for_call(chain, out).await,
-            Self::Liquidate(args) if !args.allow_live => {
-                StakeArgs::of_beacon(args.beacon_url.as_deref()).open_for_call(chain, out).await
-            }
+            Self::Liquidate(args) if !args.allow_live => StakeArgs::default().open_for_call(chain, out).await,
             Self::Liquidate(_) | Self::UpdateBalance(_) => chain.registry(out).await,
         }
     }
@@ -294,11 +291,12 @@ impl ClusterCall<'_> {
         // Otherwise the fees depend on no balance.
         let is_weighed = self.funds.asset == Asset::Eth && self.cluster.cluster.validator_count > 0;
         Risk::ShortRunway.rule_out(is_waived || !is_weighed, self.registry.await_beacon()).await?;
-        let Outlook { funds, unknown, .. } = self.registry.outlook(self.history, self.ids).await?;
+        let outlook = self.registry.outlook(self.history, self.ids).await?;
+        let funds = outlook.funds;
         let Funds { asset, balance, .. } = funds;
         let needed = |days| Funds { balance: U256::ZERO, ..funds }.deposit_for(self.registry.blocks_in(days));
         let amount = match args.amount {
-            Some(amount) => warn_if_unitless(amount).of(asset)?,
+            Some(amount) => amount.of(asset)?,
             None => asset.money(balance.saturating_sub(args.keep_days.map_or(U256::ZERO, needed))),
         };
         if amount.units.is_zero() && args.amount.is_none() {
@@ -324,7 +322,7 @@ impl ClusterCall<'_> {
         }
         let funds = Funds { balance: balance.saturating_sub(amount.units), ..funds };
         let runway =
-            self.registry.must_leave_runway(self.ids, Outlook::new(funds, unknown), is_waived).await?;
+            self.registry.must_keep_runway(self.ids, Outlook { funds, ..outlook }, is_waived).await?;
         Ok(Some((action, Some(runway))))
     }
 
@@ -335,7 +333,8 @@ impl ClusterCall<'_> {
         let is_risky = funds.burn_rate > self.funds.burn_rate || funds.is_liquidatable();
         let mut runway = None;
         if is_risky && !funds.is_liquidated && !self.is_legacy() {
-            let after = Outlook::new(funds, None);
+            // A report is of the past.
+            let after = Outlook { funds, unknown: None, may_grow: true };
             runway =
                 Some(self.registry.must_leave_runway(self.ids, after, args.runway.allow_short_runway).await?);
         }

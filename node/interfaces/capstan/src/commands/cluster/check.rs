@@ -64,6 +64,8 @@ pub(crate) struct CheckResult {
     smallest_deposit: Money,
     days: u32,
     deposit_for_days: Money,
+    /// Some validators' stake is not known, so the cost, the collateral and the deposits may be higher.
+    is_lower_bound: bool,
     #[serde(flatten)]
     list: OperatorList,
 }
@@ -80,16 +82,21 @@ impl fmt::Display for CheckResult {
         self.obstacles.iter().try_for_each(|why| writeln!(f, "{INDENT}{why}"))?;
         let because = wrap(&self.quorum.because, WIDTH - INDENT.len());
         writeln!(f, "operators         {}", because.join(&format!("\n{INDENT}")))?;
+        let bound = if self.is_lower_bound { "at least " } else { "" };
         writeln!(f, "network fee       {} a year for each validator of 32 ETH", self.network_fee_per_year)?;
         writeln!(
             f,
-            "total cost        {} a year for {}",
+            "total cost        {bound}{} a year for {}",
             self.cost_per_year,
             plural(self.validators, "validator")
         )?;
         writeln!(f, "balance           {}", self.balance)?;
-        writeln!(f, "smallest deposit  {} (covers the collateral, but no runway)", self.smallest_deposit)?;
-        write!(f, "deposit           {} for {}", self.deposit_for_days, plural(self.days, "day"))
+        writeln!(
+            f,
+            "smallest deposit  {bound}{} (covers the collateral, but no runway)",
+            self.smallest_deposit
+        )?;
+        write!(f, "deposit           {bound}{} for {}", self.deposit_for_days, plural(self.days, "day"))
     }
 }
 
@@ -115,6 +122,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
         )));
     }
     let Quote { outlook, obstacle } = registry.quote_cluster(&history, &ids, added).await?;
+    let is_lower_bound = outlook.is_doubtful();
     let funds = outlook.unless_failed()?;
     let mut obstacles = registry.objections(args.owner, &ids.iter().map(|id| (*id, count)).collect()).await?;
     obstacles.extend(obstacle.map(str::to_owned));
@@ -144,6 +152,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
         smallest_deposit: money(funds.deposit_for(0)),
         days: args.days,
         deposit_for_days: money(funds.deposit_for(registry.blocks_in(args.days))),
+        is_lower_bound,
         list,
     };
     out.result(&checked, &checked)?;

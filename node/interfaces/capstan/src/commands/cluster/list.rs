@@ -14,12 +14,13 @@ use staking::{ClusterStatus, OwnerState, Staking};
 
 use crate::chain::args::ChainArgs;
 use crate::chain::stake_args::StakeArgs;
+use crate::exit::usage;
 use crate::output::Output;
 
 #[derive(Debug, Args)]
 pub struct ListArgs {
-    /// The owners
-    #[arg(long, value_name = "ADDRESS,..", value_delimiter = ',', required = true, value_parser = address::parse)]
+    /// The owners [default: those that the configuration observes]
+    #[arg(long, value_name = "ADDRESS,..", value_delimiter = ',', value_parser = address::parse)]
     owner: Vec<Address>,
     /// With --json, trust the execution client's logs for the owners' nonces, without verifying them against
     /// the blocks
@@ -58,22 +59,29 @@ impl fmt::Display for Listing<'_> {
 }
 
 fn runway(cluster: &ClusterStatus) -> String {
-    let bound = if cluster.is_upper_bound { "at most " } else { "" };
+    let (bound, more) = if cluster.is_upper_bound { ("at most ", " or more") } else { ("", "") };
     match cluster.runway_days {
         _ if cluster.is_liquidated => "LIQUIDATED".to_owned(),
         _ if cluster.is_liquidatable => "LIQUIDATABLE".to_owned(),
         _ if cluster.is_liquidatable_after_report => "LIQUIDATABLE at the next oracle report".to_owned(),
-        Some(days) => format!("runway {bound}{} at {} a year", plural(days, "day"), cluster.cost_per_year),
+        Some(days) => {
+            format!("runway {bound}{} at {}{more} a year", plural(days, "day"), cluster.cost_per_year)
+        }
         None => "pays no fees".to_owned(),
     }
 }
 
 pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
+    let given = BTreeSet::from_iter(args.owner.iter().copied());
+    let named = if given.is_empty() { args.chain.observed_owners()? } else { given };
+    if named.is_empty() {
+        return Err(usage("no owner specified: pass --owner, or the --config of an observer of owners"));
+    }
     let staking = Staking::from(args.stake.open(&args.chain, out).await?);
     // Only the nonce needs verified logs, and the text does not show it.
     let trust_logs = args.trust_logs || !out.is_json();
     let mut owners = Vec::new();
-    for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
+    for owner in named {
         owners.push(Box::pin(staking.clusters(owner, trust_logs)).await?);
     }
     let found = Listing { owners: &owners, clusters: owners.iter().flat_map(|one| &one.clusters).collect() };

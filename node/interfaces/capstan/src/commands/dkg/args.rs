@@ -155,6 +155,7 @@ pub async fn prepare(
         config: reach.config.clone(),
         network: terms.network.clone(),
         execution_url: reach.execution_url.clone(),
+        beacon_url: reach.beacon_url.clone(),
         basis: reach.basis.clone(),
     };
     let needs_chain = !reach.operator_url.is_empty() || reach.basis.is_given() || reach.beacon_url.is_some();
@@ -170,8 +171,7 @@ pub async fn prepare(
     let mut chain = ChainState { rules, next_nonce: None, layout: None, registered: Vec::new() };
     if needs_chain || !execution_urls.is_empty() {
         clients.tell_default(out)?;
-        let sources = StakeArgs::of_beacon(reach.beacon_url.as_deref());
-        let registry = Box::pin(sources.open_with_fork_date(&clients, out)).await?;
+        let registry = Box::pin(StakeArgs::default().open_with_fork_date(&clients, out)).await?;
         chain.layout = Some(registry.layout_for_new_shares().await?);
         let history = History::read_for_shares(&registry, terms.owner, &everybody).await?;
         chain.next_nonce = Some(history.next_nonce());

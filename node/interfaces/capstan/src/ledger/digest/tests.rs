@@ -2,7 +2,8 @@
 
 use super::super::samples::{failed, proposed, scheduled, submitted};
 use super::*;
-use types::BeaconRole;
+use journal::{DutyRole, Selection};
+use types::{BeaconRole, ValidatorIndex};
 
 fn records() -> Vec<DutyRecord> {
     let mut idle = scheduled(9, BeaconRole::Aggregator);
@@ -55,10 +56,11 @@ fn filters_choose_what_is_summed_and_what_is_listed() {
     assert!(failed.to_string().contains("1 older duties are not shown"));
     let warned = digest(&Selection::default(), Listing { warned: true, ..ALL });
     assert_eq!(warned.duties.len(), 1);
-    let one = digest(&selection(&["8".parse().unwrap()], Some(DutyRole::Attester)), ALL);
+    let attester = Selection { roles: [DutyRole::Attester].into(), ..Selection::default() };
+    let one = digest(&Selection { indices: [ValidatorIndex(8)].into(), ..attester }, ALL);
     assert_eq!((one.scheduled, one.failed), (2, 1));
     let key = format!("0x{}", "07".repeat(48)).parse().unwrap();
-    assert_eq!(digest(&selection(&[key], None), ALL).scheduled, 6);
+    assert_eq!(digest(&Selection { keys: [key].into(), ..Selection::default() }, ALL).scheduled, 6);
 }
 
 #[test]
@@ -71,12 +73,4 @@ fn only_the_latest_records_are_held_in_whichever_order_slots_come() {
     let digest = builder.finish((Slot(1), Slot(6)), String::new());
     assert!(digest.duties.iter().map(|record| record.slot.get()).eq([5, 6]));
     assert_eq!((digest.submitted, digest.left_out), (6, 4));
-}
-
-#[test]
-fn a_validator_is_a_number_or_a_key() {
-    assert_eq!("12".parse(), Ok(Validator::Index(ValidatorIndex(12))));
-    for text in ["", "-1", "0x12", "zz"] {
-        assert_eq!(text.parse::<Validator>(), Err(NoValidator), "{text}");
-    }
 }

@@ -95,7 +95,7 @@ fn calldata_for_a_partly_registered_file_pays_the_amount() {
     chain.keyshares("keys", &[FOUR; 3]);
     chain.ok("validator register --keyshares keys --amount 1eth --safe-batch first.json");
     assert!(chain.execute("first.json"));
-    let rest = chain.ok("validator register --keyshares keys --amount 7000 --calldata");
+    let rest = chain.ok("validator register --keyshares keys --amount 7000wei --calldata");
     assert_eq!(rest["already_registered"], 2);
     assert_eq!(rest["transactions"][0]["value"], "7000");
 }

@@ -48,7 +48,7 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
 
         let stranger = format!("--operators 1,2,3,4 --owner {OWNER} --signer-key-file operator");
         chain.refused(&format!("cluster liquidate {stranger}"), "ClusterNotLiquidatable");
-        chain.refused(&format!("cluster withdraw --amount 1 {stranger}"), "the signer key belongs to");
+        chain.refused(&format!("cluster withdraw --amount 1wei {stranger}"), "the signer key belongs to");
         chain.refused(&of_cluster("reactivate --days 20"), "ClusterAlreadyEnabled");
         chain.ok(&of_cluster("liquidate"));
         assert_eq!(chain.cluster()["is_liquidated"], true);
@@ -125,7 +125,7 @@ fn a_timer_pays_while_its_beacon_node_fails_and_tells_of_an_empty_cluster() {
 }
 
 #[test]
-fn a_short_runway_and_a_forgotten_unit_are_told() {
+fn a_short_runway_is_told() {
     let chain = funded_for(40);
     let days = |count: u64| 5 * FEE * 7200 * count;
     assert!(
@@ -133,10 +133,6 @@ fn a_short_runway_and_a_forgotten_unit_are_told() {
             .notes(&of_cluster(&format!("withdraw --amount {}", days(15))))
             .contains("the runway will be at most 25 days")
     );
-    for call in ["deposit", "withdraw"] {
-        assert!(chain.notes(&of_cluster(&format!("{call} --amount 5"))).contains("write 5eth"));
-        assert!(!chain.notes(&of_cluster(&format!("{call} --amount 5wei"))).contains("write 5eth"));
-    }
     assert!(chain.ok(&of_cluster("withdraw --keep-days 1"))["action"].is_string());
     assert!(chain.ok(&of_cluster("withdraw --keep-days 1"))["action"].is_null());
 

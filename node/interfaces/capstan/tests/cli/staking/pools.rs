@@ -32,7 +32,7 @@ impl Chain {
     }
 
     #[track_caller]
-    fn plain_json(&self, words: &str) -> Value {
+    pub(super) fn plain_json(&self, words: &str) -> Value {
         self.place.json(&format!("{words} --config capstan.toml").split_whitespace().collect::<Vec<_>>())
     }
 }
@@ -104,7 +104,7 @@ fn an_owner_and_the_configuration_are_enough_for_a_status() {
     assert_eq!([0, 1, 2].map(of), [None, Some("active_ongoing"), Some("unknown")]);
     assert_eq!(chain.plain_json(&format!("validator status --owner {OPERATOR}"))["validators"], json!([]));
     let exit = chain.plain(&format!("validator request exit --owner {OWNER} --calldata"));
-    assert!(exit.code == 2 && exit.stderr.contains("--public-key"), "no owner's validators exit unnamed");
+    assert!(exit.code == 2 && exit.stderr.contains("--validator"), "no owner's validators exit unnamed");
 }
 
 #[test]

@@ -86,7 +86,7 @@ fn what_will_be_charged_counts_before_the_oracles_report_it() {
     expect(&chain, 3, READY, "unknown effective balance");
     let ready = format!("{ready} {ANY_ADDRESS}");
     chain.ok(&format!("{READY} {ANY_ADDRESS} --effective-balance 32"));
-    chain.ok(&ready);
+    expect(&chain, 3, &ready, "1 validator without a deposit");
     expect(
         &chain,
         1,
@@ -119,7 +119,7 @@ fn validators_that_wait_for_their_deposit_do_not_use_up_what_is_paid_for_others(
         ));
     }
     let ready = format!("{READY} --beacon-url {} {}", beacon.url(), deposit_data(&chain, 2, OWNER, 2048));
-    expect(&chain, 3, &ready, "without a deposit, and others above 32 ETH");
+    expect(&chain, 3, &ready, "1 validator without a deposit");
     report(&chain, 4096);
     assert!(chain.cluster()["runway_days"].as_u64() >= Some(364), "{}", chain.cluster());
 }
@@ -180,7 +180,7 @@ fn a_deposit_must_stake_all_of_its_ether_for_the_right_address() {
     expect(&chain, 1, &with(1, Address::ZERO, 32), "zero address");
     expect(&chain, 1, &format!("{ready} --fee-recipient {OPERATOR}"), "block rewards go to 0x7099");
     chain.ok(&format!("account fee-recipient --recipient {OPERATOR} --signer-key-file owner"));
-    chain.ok(&format!("{ready} {ANY_ADDRESS} --fee-recipient {OPERATOR}"));
+    chain.ok(&format!("{ready} {ANY_ADDRESS} --effective-balance 32 --fee-recipient {OPERATOR}"));
 }
 
 #[test]

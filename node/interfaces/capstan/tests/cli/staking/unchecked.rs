@@ -2,7 +2,7 @@
 //! check that cannot be made refuses.
 
 use test_support::beacon_chain::{
-    BeaconChain, Config, ETHER, FAR_FUTURE, PATH_DEPOSITS, PATH_LIVENESS, credentials,
+    BeaconChain, Config, Deposit, ETHER, FAR_FUTURE, PATH_DEPOSITS, PATH_LIVENESS, credentials,
 };
 use test_support::beacon_node::Answer;
 use test_support::http::background;
@@ -129,12 +129,17 @@ fn a_withdrawal_and_a_report_leave_thirty_days_at_the_real_balance() {
     for how in ["--keep-days 29", "--all"] {
         world.refuses(3, &withdraw(&format!("{how} {}", world.node)), &["to last 30 days", SHORT]);
     }
-    assert_eq!(world.sends(&withdraw(&format!("--keep-days 90 {}", world.node)))["runway"]["days"], 90);
+    let keep = withdraw(&format!("--keep-days 90 {}", world.node));
+    world.refuses(3, &keep, &["await their deposit", "--effective-balance", SHORT]);
+    let waived = world.chain.ok(&format!("{keep} {SHORT} --calldata --from {OWNER}"));
+    assert_eq!(waived["runway"]["is_upper_bound"], true);
+    let stated = world.sends(&format!("{keep} --effective-balance 32"));
+    assert_eq!(stated["runway"], json!({ "operators": FOUR, "days": 90, "is_upper_bound": false }));
     world.activate(0, 128);
     world.refuses(3, &withdraw(&format!("--amount 1gwei {}", world.node)), &["will be 22 days", SHORT]);
     let report =
         |ether: u32| format!("cluster update-balance {CLUSTER} --block 1 --effective-balance {ether}");
-    world.refuses(3, &report(128), &["will be 22 days", SHORT]);
+    world.refuses(3, &report(128), &["will be at most 22 days", SHORT]);
     assert_eq!(world.sends(&report(64))["runway"]["days"], 44);
     // This pays for the largest balance that a validator can have.
     world.sends(&format!("cluster deposit {CLUSTER} --amount 1eth"));
@@ -227,10 +232,33 @@ fn a_top_up_for_days_that_nobody_can_count_does_not_end_well() {
     let done = world.chain.ends(1, &top_up);
     assert!(done["stake_problem"].to_string().contains("no beacon node"), "{done}");
     world.chain.ok(&format!("{top_up} --effective-balance 32"));
-    for (source, is_upper_bound) in [("", true), (world.node.as_str(), false)] {
-        let listed = world.chain.ok(&format!("cluster list --owner {OWNER} {source}"));
-        assert_eq!(listed["clusters"][0]["is_upper_bound"], is_upper_bound);
-    }
+}
+
+#[test]
+fn no_figure_is_called_exact_before_the_whole_stake_is_deposited() {
+    let world = World::registered();
+    let bounds = |source: &str| {
+        let ask = |words: &str| world.chain.ok(&format!("cluster {words} --owner {OWNER} {source}"));
+        [
+            ask("list")["clusters"][0]["is_upper_bound"].take(),
+            ask(&format!("check {CLUSTER} --validators 0"))["is_lower_bound"].take(),
+            ask(&format!("deposit {CLUSTER} --amount 1gwei --calldata"))["runway"]["is_upper_bound"].take(),
+        ]
+    };
+    let deposit =
+        |ether| world.beacon.queue_deposit(Deposit::signed(&secret(0), credentials(2, OWNER), ether * ETHER));
+    assert_eq!(bounds(&world.node), [true; 3]);
+    assert_eq!(bounds("--effective-balance 32"), [false; 3]);
+    deposit(1);
+    assert_eq!(bounds(&world.node), [true; 3], "the first step of two");
+    deposit(63);
+    assert_eq!(bounds(&world.node), [false; 3]);
+    assert_eq!(bounds(""), [true; 3]);
+    let check = format!("cluster check {CLUSTER} --owner {OWNER} {}", world.node);
+    assert_eq!(world.chain.ok(&check)["is_lower_bound"], true, "for one more validator");
+    world.chain.configure(&world.chain.url, "");
+    let text = world.chain.plain(&check).stdout;
+    assert!(text.contains("total cost        at least "), "{text}");
 }
 
 #[test]
