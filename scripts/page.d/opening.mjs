@@ -27,7 +27,7 @@ async function ownerToDuty({ page, open, picture }) {
   await page.locator("#owners-more summary").click();
   await page.locator(`#validators a[href="./?owner=${owner}"]`).click();
   await demandText(page, "#subject", new RegExp(`${owner}.*50 ready.*1 cluster, 1 in need of attention.*Fee recipient`, "s"));
-  await demandText(page, "#view-cluster", /200 days of runway.*no quorum.*Operator 109.*silent/is);
+  await demandText(page, "#view-cluster", /at most 200 days of runway.*no quorum.*Operator 109.*silent/is);
   await demandText(page, "#view-rewards", /ETH earned/);
   await picture("owner");
 

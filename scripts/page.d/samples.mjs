@@ -240,6 +240,7 @@ const cluster = (id, changes = {}) => ({
   effective_balance: 1600,
   expected_effective_balance: 1600,
   runway_days: 200,
+  is_upper_bound: true,
   runway_days_at_declared_fees: null,
   problem: null,
   stake_problem: null,

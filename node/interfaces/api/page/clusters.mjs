@@ -30,7 +30,11 @@ const assumption = ({ effective_balance: charged, expected_effective_balance: ex
   charged !== null && expected !== null && expected > charged ? `Assumes ${expected} ETH effective balance; the contract charges for ${charged} until the oracles report.` : "";
 
 /** @param {Cluster} one */
-const fundsWords = ({ liquidated, runway_days: runway, balance }) => (liquidated ? "liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "pays no fees" : "balance not known");
+function fundsWords({ liquidated, runway_days: runway, is_upper_bound: isUpperBound, balance }) {
+  if (liquidated) return "liquidated";
+  if (runway !== null) return `${isUpperBound ? "at most " : ""}${plural(runway, "day")} of runway`;
+  return balance ? "pays no fees" : "balance not known";
+}
 
 /** Headed by what is the matter, or else by its funds. @param {Cluster} one */
 export function clusterBlock(one) {

@@ -240,6 +240,7 @@ export interface Cluster {
   effective_balance: number | null;
   expected_effective_balance: number | null;
   runway_days: number | null;
+  is_upper_bound: boolean;
   runway_days_at_declared_fees: number | null;
   problem: string | null;
   stake_problem: string | null;

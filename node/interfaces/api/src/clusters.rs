@@ -76,6 +76,9 @@ pub struct Cluster {
     /// Whole days until the cluster can be liquidated at `burn_rate`; null if it pays no fees, is liquidated,
     /// or its funds are unknown.
     pub runway_days: Option<u64>,
+    /// Some stake of the cluster is not known or not deposited yet. So the runways may be shorter, and
+    /// `expected_effective_balance` and `burn_rate` higher.
+    pub is_upper_bound: bool,
     /// The runway at `effective_balance` alone, as the contract sees it until the next oracle report.
     pub contract_runway_days: Option<u64>,
     /// Fee increases that the cluster's operators have declared.

@@ -182,6 +182,8 @@ pub(crate) struct LowRunway {
     pub operators: Vec<OperatorId>,
     /// Whole days until the cluster can be liquidated.
     pub runway_days: u64,
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    pub is_upper_bound: bool,
     /// The threshold that was crossed.
     pub below_days: u64,
 }
@@ -196,6 +198,8 @@ pub(crate) struct FallingRunway {
     pub operator: Option<OperatorId>,
     /// Whole days until the cluster can be liquidated, if it paid more from now on.
     pub runway_days: u64,
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    pub is_upper_bound: bool,
     /// The runway in days at the current cost; null if the cluster pays nothing.
     pub contract_runway_days: Option<u64>,
     /// The effective balance that the contract charges for, in ETH; null if the contract does not report it.

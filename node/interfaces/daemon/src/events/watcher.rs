@@ -139,6 +139,7 @@ impl Watcher {
                 owner: one.owner,
                 operators: one.operators,
                 days: one.runway_days,
+                is_upper_bound: one.is_upper_bound,
             };
             log.report_runways(clusters.into_iter().map(runway).collect())?;
             self.runways_of = epoch;
@@ -235,6 +236,7 @@ fn outlook(cluster: ClusterState) -> Option<ClusterOutlook> {
         expected_effective_balance,
         contract_runway_days: cluster.contract_runway_days,
         runway_days: cluster.runway_days.filter(|_| is_asked),
+        is_upper_bound: cluster.is_upper_bound,
         raises: raises.collect(),
         runway_days_at_declared_fees: cluster.runway_days_at_declared_fees,
     })

@@ -88,6 +88,7 @@ impl Known {
                 expected_effective_balance: outlook.and_then(|outlook| outlook.expected),
                 burn_rate: outlook.map(|outlook| outlook.at_stake.burn_rate.to_string()),
                 runway_days: state.runway_days,
+                is_upper_bound: state.is_upper_bound,
                 contract_runway_days: state.contract_runway_days,
                 declared_fees: raises.collect(),
                 runway_days_at_declared_fees: state.runway_days_at_declared_fees,

@@ -34,6 +34,8 @@ pub struct ClusterOutlook {
     pub contract_runway_days: Option<u64>,
     /// By the larger of the two.
     pub runway_days: Option<u64>,
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    pub is_upper_bound: bool,
     /// The higher fees that its operators have declared.
     pub raises: Vec<FeeRaise>,
     /// With `raises`.
@@ -67,6 +69,7 @@ impl ClusterOutlook {
             cause: if operator.is_some() { "declared_fee" } else { "effective_balance" },
             operator,
             runway_days,
+            is_upper_bound: self.is_upper_bound,
             contract_runway_days: self.contract_runway_days,
             effective_balance: self.effective_balance,
             expected_effective_balance: self.expected_effective_balance,

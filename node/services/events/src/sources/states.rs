@@ -27,6 +27,8 @@ pub struct ClusterRunway {
     pub operators: Vec<OperatorId>,
     /// Whole days until it can be liquidated; `None` if that is not known.
     pub days: Option<u64>,
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    pub is_upper_bound: bool,
 }
 
 /// A fork that has not begun.
@@ -98,6 +100,7 @@ impl EventLog {
                     owner: cluster.owner.into(),
                     operators: cluster.operators,
                     runway_days,
+                    is_upper_bound: cluster.is_upper_bound,
                     below_days,
                 };
                 let day = today();

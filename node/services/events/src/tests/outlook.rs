@@ -23,6 +23,24 @@ fn told(journal: &Journal, field: &str) -> Vec<u64> {
 }
 
 #[test]
+fn a_runway_that_is_an_upper_bound_says_so() {
+    let journal = Journal::new();
+    journal
+        .log
+        .report_outlooks(&[ClusterOutlook { is_upper_bound: true, ..weighing(100, Some(2_000)) }])
+        .unwrap();
+    let low = crate::sources::ClusterRunway {
+        owner: Address::ZERO,
+        operators: vec![],
+        days: Some(3),
+        is_upper_bound: true,
+    };
+    journal.log.report_runways(vec![low]).unwrap();
+    let bounds: Vec<_> = journal.all().iter().map(|event| event.data["is_upper_bound"].as_bool()).collect();
+    assert_eq!(bounds, [Some(true); 2]);
+}
+
+#[test]
 fn a_coming_balance_is_reported_in_steps_and_not_again_after_a_restart() {
     let mut journal = Journal::new();
     for (charged, expected) in [

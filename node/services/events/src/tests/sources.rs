@@ -384,7 +384,12 @@ fn runways_forks_and_readiness_are_reported_when_they_change() {
     for days in [Some(30), Some(29), None, Some(28), Some(0), Some(20), Some(6)] {
         journal
             .log
-            .report_runways(vec![ClusterRunway { owner: Address::ZERO, operators: vec![], days }])
+            .report_runways(vec![ClusterRunway {
+                owner: Address::ZERO,
+                operators: vec![],
+                days,
+                is_upper_bound: false,
+            }])
             .unwrap();
     }
     assert_eq!(

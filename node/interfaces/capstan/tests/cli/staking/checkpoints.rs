@@ -209,6 +209,7 @@ fn a_node_begins_from_a_file_with_its_digest_and_audits_it_when_it_gets_the_hist
     new.until("/v1/clusters", |answer| {
         [0, 1].iter().all(|one| answer["clusters"][one]["runway_days"].is_number())
     });
+    new.until("/v1/clusters", |answer| answer["clusters"][0]["is_upper_bound"] == true);
 
     let basis = |status: &Value, field| status["registry"]["completeness"]["checkpoint"][field].clone();
     new.start(&world.chain.url, "");

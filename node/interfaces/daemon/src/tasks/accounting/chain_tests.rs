@@ -92,14 +92,20 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
     let reads = async |beacon: &Beacon, with_queues| {
         accounts.read_stakes(beacon, &members, with_queues, std::time::Duration::ZERO).await
     };
+    let empty = BeaconChain::start(Config::new(31337, 3)).await;
+    let other = Beacon::connect(empty.url(), &client.rules).await.unwrap();
+    assert!(reads(&other, true).await);
+    assert_eq!(accounts.exact_ether(&cluster), None, "nothing is deposited on that chain");
     let compounding = credentials(2, account(1));
     chain.activate(key, credentials(1, account(1)), 32 * ETHER);
     chain.queue_deposit(Deposit::unsigned(key, compounding, 288 * ETHER));
     assert!(reads(&beacon, true).await);
     chain.change(key, |validator| validator.credentials = compounding);
     assert!(reads(&beacon, false).await);
+    assert_eq!(accounts.exact_ether(&cluster), None, "the queues may hold more");
     assert!(chain.node.seen(PATH_DEPOSITS).is_empty(), "its stake could not grow, then it was not wanted");
     assert!(reads(&beacon, true).await);
+    assert_eq!(accounts.exact_ether(&cluster), Some(320));
     let topped_up = outlook_in(2).await;
     assert_eq!((topped_up.ether, topped_up.expected), (Some(32), Some(320)));
     assert_eq!((topped_up.at_stake.burn_rate, topped_up.at_declared_fees), (rate * U256::from(10), None));
@@ -121,7 +127,7 @@ async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for
 
     chain.node.set_down(true);
     assert!(!reads(&beacon, true).await);
-    assert!(accounts.stake_problem().is_some());
+    assert!(accounts.stake_problem().is_some() && accounts.exact_ether(&cluster).is_none());
     assert_eq!(outlook_in(200).await.expected, Some(2_048), "the last reading stands");
 }
 

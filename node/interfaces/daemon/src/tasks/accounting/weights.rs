@@ -6,13 +6,14 @@
 //!
 //! **Bound**: one [`Stake`] for each validator of this node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use api_client::{COMPOUNDING, MIN_ETHER, Stake, cluster_ether};
 use operator::ValidatorSelection;
 use registry::ValidatorRow;
+use staking::chain::awaits_deposit;
 use staking::chain::beacon::{Beacon, BeaconFailure};
 use types::{NetworkRules, PublicKeyBytes};
 
@@ -35,6 +36,9 @@ pub(super) struct ClusterBalances {
     stakes: Arc<BTreeMap<PublicKeyBytes, Stake>>,
     /// ETH per cluster that has any queried validator.
     ether: BTreeMap<ClusterKey, u64>,
+    /// The clusters whose `ether` is only the least that it will be.
+    inexact: BTreeSet<ClusterKey>,
+    has_queues: bool,
     problem: Option<String>,
 }
 
@@ -109,6 +113,12 @@ impl Accounting {
         Arc::clone(&self.accounts.lock().weights.stakes)
     }
 
+    /// A cluster's ETH, if all of its stake is deposited and was read at the last attempt.
+    pub fn exact_ether(&self, key: &ClusterKey) -> Option<u64> {
+        let weights = &self.accounts.lock().weights;
+        weights.ether(key).filter(|_| weights.problem.is_none() && !weights.inexact.contains(key))
+    }
+
     /// Why the last reading of the beacon chain failed.
     pub fn stake_problem(&self) -> Option<String> {
         self.accounts.lock().weights.problem.clone()
@@ -170,6 +180,7 @@ impl Accounting {
         }
         self.accounts.lock().weights.stakes = Arc::new(stakes);
         self.accounts.lock().weights.problem = failure.as_ref().map(ToString::to_string);
+        self.accounts.lock().weights.has_queues = with_queues;
         self.sum_cluster_balances(members);
         failure.is_none()
     }
@@ -184,7 +195,13 @@ impl Accounting {
             (!known.is_empty()).then(|| (cluster.clone(), ether))
         };
         let ether: BTreeMap<_, _> = members.iter().filter_map(weight).collect();
+        let has_queues = self.accounts.lock().weights.has_queues;
+        let is_exact =
+            |key| stakes.get(key).is_some_and(|one| !awaits_deposit(one) && (has_queues || !can_grow(one)));
+        let inexact = members.iter().filter(|(_, keys)| !keys.iter().all(is_exact));
+        let inexact = inexact.map(|(cluster, _)| cluster.clone()).collect();
         let accounts = &mut *self.accounts.lock();
+        accounts.weights.inexact = inexact;
         for (key, account) in &mut accounts.clusters {
             if ether.get(key) != accounts.weights.ether.get(key) {
                 account.invalidate();
