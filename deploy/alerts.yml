@@ -612,6 +612,17 @@ groups:
           code: fork_ahead
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanforkahead'
 
+      - alert: CapstanOutOfDate
+        expr: capstan_cause{code="out_of_date"} == 1
+        for: 5m
+        keep_firing_for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is out of date: SSV has changed in a way that it does not know"
+          description: "`capstan status` has the evidence. Read SSV's announcements, and upgrade Capstan or the network file."
+          code: out_of_date
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanoutofdate'
+
       - alert: CapstanStarved
         expr: avg_over_time(capstan_starved[30m]) > 0.1
         for: 10m
@@ -848,7 +859,7 @@ groups:
         expr: >-
           count_over_time(group without (fault, stops, urgency, is_obstacle, is_root) (capstan_cause{
             urgency="ticket", is_root="true",
-            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|failing|no_events|wrong_date|outdated)|relay_failing|builders_missing|fee_recipients_refused|fork_ahead",
+            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|behind|failing|no_events|wrong_date|outdated)|relay_failing|builders_missing|fee_recipients_refused|fork_ahead|out_of_date",
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
           })[1h:1m]) > 25
           and on (instance, job, code) capstan_cause

@@ -33,6 +33,12 @@ pub fn known_topics() -> impl Iterator<Item = (B256, &'static str)> {
     EVENTS.iter().map(|(topic, event)| (*topic, event.name.as_str()))
 }
 
+/// Whether a log with this first topic is an event of v1 or v2.
+#[must_use]
+pub fn is_known_topic(topic: &B256) -> bool {
+    EVENTS.contains_key(topic)
+}
+
 /// The first topic of the event with this name. `None` if there is none, or (one case:
 /// `OperatorMaximumFeeUpdated`) if the generations disagree.
 #[must_use]

@@ -33,13 +33,15 @@ mod read;
 mod revert;
 pub mod token;
 mod transaction;
+mod version;
 pub mod view;
 pub mod whitelist;
 
 pub use call::{Call, ClusterRef, Generation};
 pub use cluster::{Cluster, cluster_id};
-pub use decode::{DecodeError, decode, known_topics, topic, topics_with_cluster};
+pub use decode::{DecodeError, decode, is_known_topic, known_topics, topic, topics_with_cluster};
 pub use event::RegistryEvent;
 pub use read::Fault;
 pub use revert::Revert;
 pub use transaction::{Fees, SignError, SignedTransaction, Signer, Transaction};
+pub use version::is_known_version;

@@ -218,6 +218,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="CapstanBuildersMissing", instance="a", severity="ticket"}', value: 1 }
 
+  - name: a node that is out of date is one ticket
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="out_of_date", urgency="ticket", is_root="true"}', values: '1x40' }
+      - { series: 'capstan_cause{job="capstan", instance="brief", code="out_of_date", urgency="ticket", is_root="true"}', values: '_x30 1x2 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanOutOfDate", instance="a", severity="ticket"}', value: 1 }
+
   - name: registrations that go through hide no failed attestations
     interval: 1m
     input_series:

@@ -37,6 +37,7 @@ const FULL_COUNTS = {
   CAPSTAN_STANDBY_FAULTS: undefined,
   UPKEEP_CHANGES: undefined,
   CAPSTAN_EMPTY_PERCENT: undefined,
+  CAPSTAN_PODMAN_PARTS: undefined,
   CAPSTAN_PRYSM_EPOCHS: undefined,
   CAPSTAN_GO_NODE_VALIDATORS: undefined,
   CAPSTAN_GO_NODE_SYNC_MEMBERS: undefined,
@@ -88,6 +89,7 @@ const setup = (/** @type {string} */ option) => ["scripts/setup", option];
 const UNPACK = ["scripts/everything.d/unpack", PROGRAMS];
 /** The archive, the Debian package, the image and the bill of materials. */
 const PACKAGES = ".everything/packages";
+const FROM_PACKAGES = { build: [...UNPACK, PACKAGES], env: { CAPSTAN_INSTALL_FILES: PACKAGES } };
 
 /**
  * @param {string} words
@@ -134,7 +136,7 @@ const SLICES = {
     network("copies", 8),
     network("moved", 12),
     network("trial", 5),
-    { ...network("install", 15), build: ["scripts/everything.d/unpack", PROGRAMS, PACKAGES], env: { CAPSTAN_INSTALL_FILES: PACKAGES } },
+    { ...network("install", 15), ...FROM_PACKAGES },
   ],
   "thin-days": [network("bad-days", 22), network("empty-slots", 5)],
   faults: [network("faults", 25)],
@@ -144,11 +146,12 @@ const SLICES = {
   alerts: [network("monitoring", 13), network("causes", 14)],
   clients: [network("clients", 5)],
   newcomer: [network("newcomer", 12)],
+  podman: [{ ...network("podman", 14), ...FROM_PACKAGES }],
   manual: [network("manual", 8)],
-  peers: [network("peers", 4)],
+  peers: [network("peers", 4), network("out-of-date", 5)],
   streams: [network("events", 14), network("traces", 9)],
   money: [network("income", 15)],
-  pools: [network("pool", 6), network("large", 4)],
+  pools: [network("pool", 6), network("pool-script", 7), network("large", 4)],
   check: [network("check", 35, [])],
   timing: [network("slow", 17), network("dead-leader", 8)],
   go: [

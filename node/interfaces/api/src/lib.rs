@@ -2,7 +2,7 @@
 //!
 //! `routes.rs` lists every route. The OpenAPI document is made from that list: a node serves it at
 //! `/openapi.json`, and `deploy/openapi.json` is a copy. The node is asked through [`NodeView`]. Errors are
-//! JSON: `{"error": "what is wrong and what to do"}`.
+//! JSON, with a stable `code` and whether they are `retryable`.
 
 mod beacon_nodes;
 mod checkpoints;
@@ -30,6 +30,7 @@ mod reasons;
 mod rewards;
 mod routes;
 mod safety;
+mod schema;
 mod score;
 mod series;
 mod server;
@@ -53,8 +54,9 @@ pub use api_client::{
     StakedValidator, Stakes, Standby, StandbyMachine, Standing, Status, StoppedOwner, SubnetProblem,
     TroubledSubnet, TrustedPeer, Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
+pub use api_client::{CommitteeGroup, Condition, Earned, Earnings, Inclusion};
 pub use api_client::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
-pub use api_client::{Condition, Earned, Earnings, Inclusion};
+pub use api_client::{Lack, LackCode, NextFork, NextForks};
 pub use api_client::{OperatorNames, OwnerRules, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, ClusterCondition, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
@@ -65,10 +67,11 @@ pub use events::{DeadLetters, Events, Resent, TestEvent};
 pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
 pub use owners::Owner;
-pub use peers::{Peer, Peers};
+pub use peers::{Peer, PeerState, Peers};
 pub use reasons::{Reason, Reasons};
+pub use schema::simplify_schemas;
 pub use server::{Opener, OwnHosts, Server, ServerError, TokenFor};
 pub use slots::{SlotSummary, Slots};
 pub use token::{SharedToken, Token};
-pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};
+pub use validators::MAX_VALIDATORS;
 pub use view::{NodeView, ViewError};

@@ -29,6 +29,7 @@ use crate::deafness::Deafness;
 use crate::disks::Disks;
 use crate::keys::network_key::KeyLock;
 use crate::operator_names::NamesFile;
+use crate::out_of_date::OutOfDate;
 use crate::slashings::Slashings;
 use crate::tasks::accounting::Accounting;
 use crate::tasks::spare_clients::SpareClients;
@@ -108,6 +109,8 @@ pub struct Known {
     pub deafness: Deafness,
     /// The execution clients that are not in use.
     pub spare_clients: SpareClients,
+    /// The signs that SSV has changed since this version.
+    pub out_of_date: OutOfDate,
     /// The graffiti of this node's blocks.
     pub graffiti: String,
 }

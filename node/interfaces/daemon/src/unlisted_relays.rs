@@ -46,6 +46,11 @@ impl UnlistedRelays {
         Self { lacks_builders, seen: Mutex::default() }
     }
 
+    /// The relays that Gloas would take away.
+    pub(crate) fn at_stake(&self, relays: impl Iterator<Item = RelayState>) -> Vec<RelayState> {
+        relays.filter(|_| self.lacks_builders).collect()
+    }
+
     /// The cause, given the state of each beacon node's relay. Logs it when it appears.
     pub(crate) fn reason(&self, relays: &[RelayState], chain: &BeaconSpec, now: u64) -> Option<Reason> {
         let mut seen = self.seen.lock();

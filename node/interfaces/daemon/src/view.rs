@@ -15,13 +15,13 @@ mod results;
 mod standby_group;
 mod upcoming;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
-    Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status,
-    VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
+    Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status, Validator,
+    ValidatorsStatus, ViewError,
 };
 use beacon::ForkNotice;
 use common::time::unix_seconds;
@@ -33,8 +33,9 @@ use operator::{AssignedValidator, Overview, RegistryAge, ValidatorCondition};
 use registry::{Problem, ValidatorSet};
 use staking::chain::beacon::Beacon;
 use tokio_util::task::AbortOnDropHandle;
-use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
+use types::{Open, OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
+use crate::next_forks::ForkFacts;
 use crate::node::{Known, RunningNode};
 pub use crate::readiness::fork_reason;
 use crate::tasks::accounting::operator_ids;
@@ -89,26 +90,13 @@ impl Known {
 }
 
 impl View {
-    /// The validators, explained with what the conductor knows of their shares.
-    /// Returns the validators, and by key the causes of shares unusable through no fault of their owner.
-    fn describe_with_blameless(
-        &self,
-        conductor: &operator::Status,
-    ) -> (Vec<Validator>, HashMap<String, operator::ConditionCause>) {
-        let all = self.assigned();
-        let stopped = operator::ConditionCause::Unusable(operator::UnusableShare::Stopped);
-        let blameless = all.iter().filter(|one| one.cause == stopped || one.cause.awaits_proof());
-        let blameless = blameless.map(|one| (one.public_key.to_string(), one.cause)).collect();
-        (self.describe(conductor, all), blameless)
-    }
-
     fn assigned(&self) -> Vec<AssignedValidator> {
         let overview = self.node.overview.load_full();
         overview.map(|overview| self.node.slashings.validators(&overview)).unwrap_or_default()
     }
 
     /// As [`Self::describe`], with what the beacon chain and the contract say.
-    fn describe_in_full(&self, validators: Vec<AssignedValidator>) -> Vec<Validator> {
+    fn describe_in_full(&self, validators: &[AssignedValidator]) -> Vec<Validator> {
         let mut all =
             self.node.conductor().map(|conductor| self.describe(&conductor, validators)).unwrap_or_default();
         if let Some(known) = self.node.known.load_full() {
@@ -117,7 +105,7 @@ impl View {
         all
     }
 
-    fn describe(&self, conductor: &operator::Status, validators: Vec<AssignedValidator>) -> Vec<Validator> {
+    fn describe(&self, conductor: &operator::Status, validators: &[AssignedValidator]) -> Vec<Validator> {
         let Some(known) = self.node.known.load_full() else { return Vec::new() };
         let (set, active) = (known.registry.set(), results::active(conductor, known.selection.is_observer()));
         let is_braked = |one: &AssignedValidator| {
@@ -128,11 +116,25 @@ impl View {
                 .committees
                 .get(one.committee)
                 .filter(|_| one.cause.condition() != ValidatorCondition::Removed);
-            let committee_state = committee.map(|committee| committee.health.state.name().to_owned());
+            let committee_state = committee.map(|committee| committee.health.state.into());
             let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
             Validator { committee_state, ..validator(one, &set, active) }
         };
-        validators.into_iter().map(describe).collect()
+        validators.iter().copied().map(describe).collect()
+    }
+
+    fn next_forks(&self, known: &Known, beacon: &beacon::Status) -> api::NextForks {
+        let rules = known.clock.rules();
+        let relays = beacon.nodes.iter().map(|node| node.relay.clone());
+        let facts = ForkFacts {
+            network: &rules.network,
+            configured: self.node.configured_fork,
+            chain: &rules.beacon,
+            notices: &self.node.beacon.fork_notices(),
+            unlisted_relays: &self.node.unlisted_relays.at_stake(relays),
+            signer_warning: known.signer.as_ref().and_then(|signer| signer.status().warning),
+        };
+        facts.next(unix_seconds())
     }
 
     /// The names of this operator and of those in its committees.
@@ -172,16 +174,13 @@ impl NodeView for View {
         let (known, conductor, beacon) =
             (self.node.known.load_full(), self.node.conductor(), self.node.beacon.status());
         let known = known.as_deref();
-        let (validators, blameless) =
-            conductor.as_ref().map(|conductor| self.describe_with_blameless(conductor)).unwrap_or_default();
+        let assigned = if conductor.is_some() { self.assigned() } else { Vec::new() };
+        let validators =
+            conductor.as_ref().map(|conductor| self.describe(conductor, &assigned)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let brake = self.node.slashings.status(&validators);
         let mut reasons = self.node.reasons(known, conductor.as_ref());
-        reasons.extend(readiness::validator_reasons(
-            &validators,
-            &blameless.keys().cloned().collect(),
-            is_at_work,
-        ));
+        reasons.extend(readiness::validator_reasons(&assigned, is_at_work));
         reasons.extend(slashings::reasons(&brake));
         // Only checked on the API's threads: it accesses the disk.
         reasons
@@ -196,7 +195,7 @@ impl NodeView for View {
             ready: report.is_ready(),
             condition: condition::of(&report, &status, self.node.is_standing_by()),
             not_ready_because: report.obstacles().map(|cause| cause.sentence.clone()).collect(),
-            not_ready_codes: report.obstacles().map(|cause| cause.code.to_string()).collect(),
+            not_ready_codes: report.obstacles().map(|cause| cause.code.into()).collect(),
             causes: causes(&report),
             notes: report.notes().map(|cause| cause.sentence.clone()).collect(),
             is_observer: self.node.fingerprint.is_none(),
@@ -215,7 +214,7 @@ impl NodeView for View {
                 by_state: count_by_state(&validators),
                 waiting_shares: status.waiting_shares,
                 blocked_shares: status.blocked_shares,
-                awaiting_proof: blameless.values().filter(|cause| cause.awaits_proof()).count(),
+                awaiting_proof: assigned.iter().filter(|one| one.cause.awaits_proof()).count(),
                 unknown: status.unknown_validators,
                 slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
             },
@@ -236,6 +235,7 @@ impl NodeView for View {
             signer: known.and_then(Known::signer_status),
             standby: self.node.standby.as_deref().map(standby_group::status),
             forks: self.node.beacon.fork_notices().iter().map(fork).collect(),
+            next_forks: known.map(|known| self.next_forks(known, &beacon)),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
             slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
             slot_millis: known.map_or(0, |known| known.clock.rules().network.slot_millis()),
@@ -256,7 +256,7 @@ impl NodeView for View {
     }
 
     fn validators(&self) -> Vec<Validator> {
-        self.describe_in_full(self.assigned())
+        self.describe_in_full(&self.assigned())
     }
 
     fn validators_after(
@@ -269,7 +269,7 @@ impl NodeView for View {
         all.retain(|one| Some(one.public_key) > after);
         all.sort_unstable_by_key(|one| one.public_key);
         all.truncate(count);
-        Some((self.describe_in_full(all), total))
+        Some((self.describe_in_full(&all), total))
     }
 
     async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
@@ -425,14 +425,14 @@ pub fn causes(report: &Report) -> Vec<api::Cause> {
                      committee,
                      ..
                  }: &Cause| api::Cause {
-        code: code.to_string(),
+        code: (*code).into(),
         sentence: sentence.clone(),
         remedy: code.remedy().to_owned(),
-        fault: code.fault().name().to_owned(),
-        stops: code.stops().name().to_owned(),
-        urgency: code.urgency().name().to_owned(),
+        fault: code.fault().into(),
+        stops: code.stops().into(),
+        urgency: code.urgency().into(),
         is_obstacle: *is_obstacle,
-        explained_by: explained_by.map(|root| root.to_string()),
+        explained_by: explained_by.map(Into::into),
         consequence: consequence.clone(),
         operators: operators.iter().copied().map(OperatorId::get).collect(),
         committee: committee.map(|committee| hex(&committee.0)),
@@ -444,7 +444,7 @@ fn snapshot(origin: &registry::Origin) -> api::Snapshot {
     api::Snapshot {
         block: origin.snapshot.block.number,
         digest: hex(origin.snapshot.digest.as_slice()),
-        finding: origin.finding.name().to_owned(),
+        finding: origin.finding.into(),
     }
 }
 
@@ -457,7 +457,7 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
         on_beacon_chain: (one.index.is_some() || one.cause == operator::ConditionCause::UnknownToTheChain)
             .then_some(one.index.is_some()),
         committee_id: hex(&one.committee.0),
-        state: one.cause.condition().name().to_owned(),
+        state: one.cause.condition().into(),
         because: active
             .filter(|_| one.cause == operator::ConditionCause::Active && !one.slashed)
             .map_or_else(|| one.explanation(), str::to_owned),
@@ -469,8 +469,8 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
     }
 }
 
-fn count_by_state(validators: &[Validator]) -> BTreeMap<String, usize> {
-    let mut counts: BTreeMap<_, _> = VALIDATOR_STATES.map(|state| (state.to_owned(), 0)).into();
+fn count_by_state(validators: &[Validator]) -> BTreeMap<Open<ValidatorCondition>, usize> {
+    let mut counts: BTreeMap<_, _> = ValidatorCondition::ALL.map(|state| (Open::Known(state), 0)).into();
     for one in validators {
         let count: &mut usize = counts.entry(one.state.clone()).or_default();
         *count = count.saturating_add(1);
@@ -484,7 +484,7 @@ fn fork(notice: &ForkNotice) -> Fork {
         epoch: notice.epoch.get(),
         begins_at: notice.begins_at,
         date: notice.date(),
-        problem: notice.problem.name().to_owned(),
+        problem: notice.problem.kind().into(),
         detail: notice.to_string(),
         is_urgent: notice.is_urgent(),
     }
@@ -531,7 +531,7 @@ fn peer(record: PeerRecord) -> Peer {
         address: Some(record.address.to_string()),
         agent: record.agent,
         node_version: record.node_version,
-        direction: Some(record.direction.label().to_owned()),
+        direction: Some(record.direction.into()),
         state: state(record.state),
         score: Some(record.score),
         rejected: record.rejected,
@@ -541,11 +541,10 @@ fn peer(record: PeerRecord) -> Peer {
     }
 }
 
-/// A peer's state as text.
-fn state(state: PeerState) -> String {
+fn state(state: PeerState) -> api::PeerState {
     match state {
-        PeerState::Connecting => "connecting".to_owned(),
-        PeerState::Connected => "connected".to_owned(),
-        PeerState::Disconnected { reason, .. } => format!("disconnected: {}", reason.label()),
+        PeerState::Connecting => api::PeerState::Connecting,
+        PeerState::Connected => api::PeerState::Connected,
+        PeerState::Disconnected { reason, .. } => api::PeerState::Disconnected(reason.to_string()),
     }
 }

@@ -13,6 +13,7 @@ use crate::Fitness::{self, Barred, Eligible, Impaired, Unable, Unproven};
 use crate::committee::Committee;
 use crate::declare::reasons;
 use crate::evidence::{ClockOffset, Disk, Failures, LIVENESS_FLAGS, MOVED_WAIT, RegistryAge};
+use crate::outdated::Outdated;
 
 /// This node's duties fail.
 const FAILING: &[C] = &[C::BeaconNodeFailsDuties, C::SignerFailsDuties, C::DutiesFailing];
@@ -721,6 +722,14 @@ reasons! {
         explains: [],
         says: ("{offset}"),
         remedy: "Run chrony or systemd-timesyncd on this machine and on those of the beacon nodes.",
+    }
+    /// The registrations, the contract or the peers show that SSV has changed since this version.
+    "out_of_date" OutOfDate { signs: Vec<Outdated> } => {
+        // Whatever it costs has its own reason, and no other machine of a group would do better.
+        is: Note, fault: ThisMachine, stops: Nothing, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{}", Outdated::sentence(signs)),
+        remedy: "Read SSV's announcements, and upgrade Capstan or the network file. See FORKS.md.",
     }
     /// A fork that this node cannot follow as things are is more than a day away.
     "fork_ahead" ForkAhead { detail: String } => {

@@ -2,6 +2,7 @@
 
 mod causes;
 mod names;
+mod next_forks;
 mod owner_rules;
 mod parts;
 mod results;
@@ -11,14 +12,18 @@ mod upcoming;
 
 use std::collections::BTreeMap;
 
+use health::Code;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Open;
+use types::status::{Finding, ValidatorCondition};
 
 pub use self::causes::{Cause, Disk};
 pub use self::names::OperatorNames;
+pub use self::next_forks::{Lack, LackCode, NextFork, NextForks};
 pub use self::owner_rules::OwnerRules;
 pub use self::parts::*;
-pub use self::results::{Condition, Earned, Earnings, Inclusion};
+pub use self::results::{CommitteeGroup, Condition, Earned, Earnings, Inclusion};
 pub use self::score::{CommitteeLoss, Percent, PeriodLoss, Score, ScoreWindow, StepLoss};
 pub use self::subnets::{SubnetProblem, TroubledSubnet};
 pub use self::upcoming::{SyncPeriod, Upcoming, UpcomingProposal};
@@ -33,12 +38,11 @@ pub struct Status {
     /// Whether the node can do its duties now.
     pub ready: bool,
     /// Whether somebody has to look at the node.
-    #[serde(default)]
     pub condition: Condition,
     /// Why the node is not ready, as text; empty if it is ready.
     pub not_ready_because: Vec<String>,
     /// The code of each entry of `not_ready_because`, in the same order.
-    pub not_ready_codes: Vec<String>,
+    pub not_ready_codes: Vec<Open<Code>>,
     /// Every obstacle and note with its code and remedy. The first is the one to act on: a root cause stands
     /// before its consequences.
     pub causes: Vec<Cause>,
@@ -59,15 +63,13 @@ pub struct Status {
     pub validators: ValidatorsStatus,
     /// Committees with an active validator, counted by their `state` in `/v1/committees`. Those that are
     /// acknowledged and do not work count as `acknowledged`.
-    #[serde(default)]
-    pub committees: BTreeMap<String, usize>,
+    pub committees: BTreeMap<Open<CommitteeGroup>, usize>,
     /// Duty totals since the node started.
     pub duties: Balance,
     /// Results of recent attestation and sync committee duties.
     pub results: Results,
     /// What the chain did with the duties of the last epochs, for each role that had any. A duty is judged an
     /// epoch after its slot, and a block after two more blocks.
-    #[serde(default)]
     pub inclusion: Vec<Inclusion>,
     /// Proposals that failed at this node since it started.
     pub failed_proposals: u64,
@@ -98,6 +100,8 @@ pub struct Status {
     pub signer: Option<Signer>,
     /// Beacon chain forks that this node cannot currently follow.
     pub forks: Vec<Fork>,
+    /// The next fork of Ethereum and of SSV, and what lacks for them; null until the chain is known.
+    pub next_forks: Option<NextForks>,
     /// The current slot.
     pub slot: u64,
     /// Slots per epoch on this network.
@@ -174,7 +178,7 @@ pub struct Basis {
     pub digest: String,
     /// The audit result: `unread` (the registry still relies on the checkpoint), `same`, `other_block` or
     /// `other_state`.
-    pub finding: String,
+    pub finding: Open<Finding>,
     /// The percentage of the history before the checkpoint that has been audited.
     pub audited_percent: u64,
     /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
@@ -194,13 +198,13 @@ impl Basis {
     /// Whether the registry rests on it.
     #[must_use]
     pub fn is_in_use(&self) -> bool {
-        self.finding == "unread"
+        self.finding == Finding::Unread
     }
 
     /// Whether the audit found it to be wrong.
     #[must_use]
     pub fn is_wrong(&self) -> bool {
-        self.finding.starts_with("other")
+        self.finding == Finding::OtherBlock || self.finding == Finding::OtherState
     }
 }
 
@@ -222,8 +226,10 @@ impl std::fmt::Display for Basis {
                 f,
                 "based on the contract's history: {checkpoint} was WRONG and is not used. Remove the sources of that checkpoint"
             )
-        } else {
+        } else if self.finding == Finding::Same {
             write!(f, "based on the contract's history, which confirms {checkpoint}")
+        } else {
+            write!(f, "began with {checkpoint}; this version does not know the audit's result")
         }
     }
 }
@@ -237,7 +243,7 @@ pub struct Snapshot {
     pub digest: String,
     /// The result of comparing with the contract's history: `unread` (nothing is signed yet), `same`,
     /// `other_block` or `other_state`.
-    pub finding: String,
+    pub finding: Open<Finding>,
 }
 
 /// The beacon node.
@@ -307,7 +313,15 @@ pub struct ValidatorsStatus {
     /// Validators that the beacon chain has slashed.
     pub slashed: usize,
     /// Validator counts by state; `/v1/validators` lists the validators.
-    pub by_state: BTreeMap<String, usize>,
+    pub by_state: BTreeMap<Open<ValidatorCondition>, usize>,
+}
+
+impl ValidatorsStatus {
+    /// The number of validators in this state.
+    #[must_use]
+    pub fn count(&self, state: ValidatorCondition) -> usize {
+        self.by_state.get(&Open::Known(state)).copied().unwrap_or_default()
+    }
 }
 
 /// Duty totals: scheduled = submitted + failed + running.
@@ -323,4 +337,33 @@ pub struct Balance {
     pub running: u64,
     /// Duties with nothing to do: the validator was not selected to aggregate.
     pub not_selected: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_values_of_a_newer_node_are_passed_on_and_prove_nothing() {
+        let mut status = Status { causes: vec![Cause::default()], ..Status::default() };
+        status.registry.completeness.checkpoint = Some(Basis::default());
+        let mut sent = serde_json::to_value(status).unwrap();
+        sent["causes"][0]["code"] = json!("newer");
+        sent["causes"][0]["urgency"] = json!("newer");
+        sent["committees"] = json!({ "acknowledged": 1, "newer": 2, "working": 3 });
+        sent["validators"]["by_state"] = json!({ "newer": 1, "ready": 2 });
+        sent["registry"]["completeness"]["checkpoint"]["finding"] = json!("newer");
+        sent["safety"]["brake"]["release"] = json!("newer");
+        let read: Status = serde_json::from_value(sent.clone()).unwrap();
+        assert_eq!(serde_json::to_value(&read).unwrap(), sent);
+        assert_eq!(read.validators.count(ValidatorCondition::Ready), 2);
+        assert_eq!(read.committees[&Open::Known(CommitteeGroup::Acknowledged)], 1);
+        let basis = read.registry.completeness.checkpoint.unwrap().to_string();
+        assert!(!basis.contains("confirms"), "{basis}");
+
+        sent["condition"] = json!("newer");
+        assert_eq!(serde_json::from_value::<Status>(sent).unwrap().condition, Condition::NotKnown);
+    }
 }

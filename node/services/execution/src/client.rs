@@ -366,6 +366,13 @@ impl Client {
         Ok(self.secrets.hide(&types::text::printable(&version, "", 100)))
     }
 
+    /// The time of the latest fork that the client schedules, or has passed (EIP-7910).
+    pub async fn last_fork_time(&self) -> Result<Option<u64>, CallError> {
+        let config: serde_json::Value = self.call("eth_config", rpc_params![]).await?;
+        let time = |fork: &str| config[fork]["activationTime"].as_u64();
+        Ok(["current", "next", "last"].into_iter().filter_map(time).max())
+    }
+
     /// Gets the chain ID.
     pub async fn chain_id(&self) -> Result<u64, CallError> {
         let id: U64 = self.call("eth_chainId", rpc_params![]).await?;

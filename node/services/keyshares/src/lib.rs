@@ -4,6 +4,7 @@
 //! * [`file`] is the format;
 //! * [`verify`] checks one validator's entry offline;
 //! * [`acceptance`] has the rules by which nodes judge a registration;
+//! * [`unreadable`] tells whether others' registrations show a newer format;
 //! * [`split`] makes an entry from a validator's secret key;
 //! * [`batches`] are the parts of a file that fit into one transaction each.
 //!
@@ -17,6 +18,7 @@ pub mod file;
 pub mod nonce;
 mod registration;
 pub mod split;
+pub mod unreadable;
 pub mod verify;
 
 pub use blob::{SHARES_PREFIX_LEN, ShareBlob};

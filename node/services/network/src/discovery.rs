@@ -88,8 +88,8 @@ pub(crate) struct Discovery {
 pub(crate) enum Discovered {
     /// Another node reported this ENR.
     Node(Box<Enr>),
-    /// A discv5 session with this node opened, so it is online.
-    Live(Box<Enr>),
+    /// A discv5 session with this node opened at this address, so it is online.
+    Live(Box<Enr>, IpAddr),
     /// Peers' votes changed our external address.
     OwnAddress,
 }
@@ -335,8 +335,8 @@ fn to_discovered(event: Event) -> Option<Discovered> {
     // discv5's enum is non-exhaustive; only nodes and our own address matter here.
     if let Event::Discovered(enr) = event {
         Some(Discovered::Node(Box::new(enr)))
-    } else if let Event::SessionEstablished(enr, _) = event {
-        Some(Discovered::Live(Box::new(enr)))
+    } else if let Event::SessionEstablished(enr, address) = event {
+        Some(Discovered::Live(Box::new(enr), address.ip()))
     } else if let Event::SocketUpdated(address) = event {
         debug!(%address, "peers report a new external address for this node");
         Some(Discovered::OwnAddress)
@@ -403,7 +403,7 @@ mod tests {
     async fn the_socket_is_given_back_in_the_middle_of_a_query_and_an_announcement() {
         let first = start(Vec::new()).await;
         let mut second = start(vec![first.record()]).await;
-        let (Discovered::Node(found) | Discovered::Live(found)) = second.next().await else {
+        let (Discovered::Node(found) | Discovered::Live(found, _)) = second.next().await else {
             panic!("a node is found")
         };
         assert_eq!(found.node_id(), first.record().node_id());
@@ -451,8 +451,8 @@ mod tests {
                     _ = bootnode.next() => {}
                     _ = first.next() => {}
                     found = second.next() => match found {
-                        Discovered::Node(enr) | Discovered::Live(enr) if enr.node_id() == sought => return,
-                        Discovered::Node(_) | Discovered::Live(_) | Discovered::OwnAddress => {}
+                        Discovered::Node(enr) | Discovered::Live(enr, _) if enr.node_id() == sought => return,
+                        Discovered::Node(_) | Discovered::Live(..) | Discovered::OwnAddress => {}
                     },
                 }
             }

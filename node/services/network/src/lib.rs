@@ -54,6 +54,7 @@ pub use handle::{
 };
 pub use key::{KeyError, NetworkKey};
 pub use meter::Transferred;
+pub use peers::reception::TurnedAway;
 pub use peers::table::{Direction, DisconnectReason, PeerRecord, PeerState, TopicPeers};
 pub use reach::names::Resolver;
 pub use reach::upnp::Upnp;

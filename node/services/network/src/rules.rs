@@ -13,6 +13,8 @@ use crate::topic::TopicNames;
 #[derive(Debug, Clone)]
 pub(crate) struct WireRules {
     forks: ForkSchedule,
+    /// The domains of the other public networks, which share the discovery protocol.
+    foreign: Vec<DomainType>,
     pub topics: TopicNames,
     pub protocol_id: [u8; 6],
     pub bootnodes: Vec<String>,
@@ -30,8 +32,11 @@ impl WireRules {
         let epoch = Duration::from_millis(rules.slot_millis().saturating_mul(rules.slots_per_epoch()));
         let forks: Vec<SsvFork> = rules.forks.rows().iter().map(|row| row.fork).collect();
         let limit = |number: u32| (number > 0).then_some(number);
+        let public = NetworkRules::builtin_names().filter_map(|name| NetworkRules::builtin(name).ok());
+        let others = public.filter(|other| other.chain_id != rules.chain_id);
         Self {
             forks: rules.forks.clone(),
+            foreign: others.flat_map(|other| other.forks.rows().to_vec()).map(|row| row.domain).collect(),
             topics: TopicNames::new(&forks, |fork, subnet| rules.topic(fork, subnet)),
             protocol_id: rules.discovery_protocol_id,
             bootnodes: rules.bootnodes.clone(),
@@ -51,6 +56,13 @@ impl WireRules {
     /// not foreign.
     pub(crate) fn is_of_another_fork(&self, id: &str, fork: DomainType) -> bool {
         self.forks.rows().iter().any(|row| row.domain != fork && network_id(row.domain) == id)
+    }
+
+    /// Whether `theirs` can be what this network has moved on to from `ours`. The last byte counts up with each
+    /// fork or new contract.
+    pub(crate) fn may_succeed(&self, theirs: DomainType, ours: DomainType) -> bool {
+        let is_earlier = theirs.0[..3] == ours.0[..3] && theirs <= ours;
+        !is_earlier && !self.foreign.contains(&theirs)
     }
 
     /// Whether a domain is that of any fork of this network.
@@ -102,6 +114,14 @@ mod tests {
         assert!(
             !rules.is_of_another_fork("0x00000402", alan) && !rules.is_of_another_fork("0x00000902", alan)
         );
+    }
+
+    #[test]
+    fn other_networks_and_earlier_domains_are_no_successors() {
+        let hoodi = WireRules::new(&NetworkRules::builtin("hoodi").unwrap());
+        let may_succeed = |theirs| hoodi.may_succeed(DomainType(theirs), DomainType([0, 0, 5, 5]));
+        assert_eq!([[0, 0, 0, 1], [0, 0, 5, 0x69], [0, 0, 5, 3]].map(may_succeed), [false; 3]);
+        assert_eq!([[0, 0, 5, 6], [0, 0, 5, 7], [0, 0, 6, 0]].map(may_succeed), [true; 3]);
     }
 
     #[test]

@@ -339,7 +339,10 @@ impl Keeper {
             let applied = at.event.as_ref().map(|event| apply(&self.state, event, &judge));
             let outcome =
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
+            let mut action = None;
             if let Some((done, event)) = applied.zip(at.event.as_ref()) {
+                action =
+                    Action::of(event, &done).or_else(|| tuples::unannounced_action(event, outcome, block));
                 if !work.may_lack_events {
                     let facts = archiving::facts(&self.state, event, &done.changes, number, &mut position);
                     work.facts.extend(facts.into_iter().map(|fact| (number, fact)));
@@ -352,8 +355,13 @@ impl Keeper {
                 done.changes.iter().for_each(|change| self.state.apply_change(change));
                 work.changes.extend(done.changes);
             }
+            if let Some(action) = action {
+                let entry = Entry { block_hash: block.block.hash, time: block.timestamp, action };
+                work.entries.push((LogPlace { block: number, index: at.index }, Arc::new(entry)));
+            }
             self.record_outcome(outcome, block, at, work);
         }
+        work.unknown = block.unknown.map(|topic| (topic, number)).or(work.unknown);
         let rows = db::undo_rows(work.changes.get(first..).unwrap_or_default());
         work.undo.insert(block.block.number, UndoBlock { hash: block.block.hash, rows });
         Ok(())
@@ -362,13 +370,6 @@ impl Keeper {
     fn record_outcome(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut PendingCommit) {
         let count = work.report.tally.entry((at.topic, matches!(outcome, Outcome::Skipped(_)))).or_default();
         *count = count.saturating_add(1);
-        let action = at.event.as_ref().and_then(|event| {
-            Action::of(event, outcome).or_else(|| tuples::unannounced_action(event, outcome, block))
-        });
-        if let Some(action) = action {
-            let entry = Entry { block_hash: block.block.hash, time: block.timestamp, action };
-            work.entries.push((LogPlace { block: block.block.number, index: at.index }, Arc::new(entry)));
-        }
         match outcome {
             Outcome::Skipped(reason) => {
                 let number = block.block.number;

@@ -69,7 +69,7 @@ pub use follower::rehearsal::{Rehearsed, rehearse};
 pub use follower::status::{Audit, AuditState, ClientFailure, Completeness, Problem, RegistryStatus, Tip};
 pub use keeper::UNDO_BLOCKS;
 pub use keeper::counts::Counts;
-pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob};
+pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob, unreadable};
 pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotError, Summary};
 pub use state::apply::{Malformed, Outcome};
 pub use state::faults::ShareFault;

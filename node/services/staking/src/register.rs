@@ -11,6 +11,7 @@ use contracts_abi::{Call, Cluster, ClusterRef, Generation};
 use keyshares::batches::batches;
 use keyshares::verify::verify_all;
 use keyshares::{Item, Keyshares, nonce};
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::rules::ShareLayout;
 use types::{OperatorId, PublicKeyBytes};
@@ -23,7 +24,7 @@ use crate::chain::share_keys::share_keys_of;
 use crate::chain::{
     Action, Added, Amount, Caller, ChainError, Funds, Money, Outlook, Proof, Quote, Registry, Runway,
 };
-use crate::{Error, Result, Risk, Signing, Staking};
+use crate::{Error, Quorum, Result, Risk, Signing, Staking};
 
 /// A cluster's balance must last this many blocks, while the registration waits to be mined.
 const RESERVE_BLOCKS: u64 = 32;
@@ -94,15 +95,18 @@ impl Register {
 }
 
 /// The result of a registration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ValidatorsRegistered {
     /// The account that owns the validators.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// Validators of the file that had been registered before.
     pub already_registered: usize,
     /// The runway of each cluster that gets validators, once all are registered.
     pub runways: Vec<Runway>,
+    /// Whether each committee that gets validators has a quorum. A move has these in [`crate::Moved`].
+    pub quorums: Vec<Quorum>,
     /// The others' transactions.
     #[serde(flatten)]
     pub bulk: Bulk,
@@ -174,7 +178,10 @@ impl Staking {
         let (done, items) = all.split_at(count_done(registry, owner, all, &history).await?);
         let mut deadline = None;
         if !items.is_empty() {
-            // By now a move has taken the validators offline.
+            // By now a move has made this check, and taken the validators offline.
+            if !is_moving {
+                registry.must_be_up_to_date().await?;
+            }
             let unsent = if is_moving { URGENT_SIGNING_TIME } else { SIGNING_TIME };
             let within = registry.time_to_land(&signing, count_calls(registry, items).await?, unsent);
             Box::pin(registry.must_take(layout, within)).await?;
@@ -185,7 +192,9 @@ impl Staking {
         let deadline = deadline_mark(deadline);
         let Plan { parts, batches, deposits, outlooks } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
+        let mut quorums = Vec::new();
         if !items.is_empty() && !is_moving {
+            quorums = Box::pin(tell_quorums(registry, items)).await;
             registry.must_be_silent(&history, &keys[done.len()..], IF_LIVE, how.allow_live).await?;
             // Unless it was waived, that check has shown the beacon node to be at the head.
             let is_settled = how.allow_short_runway || !how.allow_live;
@@ -218,8 +227,19 @@ impl Staking {
             }
         };
         let bulk = Bulk::run(registry, caller, history, &batches, count, action).await?;
-        Ok(ValidatorsRegistered { owner, already_registered: done.len(), runways, bulk })
+        Ok(ValidatorsRegistered { owner, already_registered: done.len(), runways, quorums, bulk })
     }
+}
+
+/// Warns of committees that may not run. That refuses nothing: these validators have no signer to lose, and
+/// their deposit waits for [`Staking::check`].
+async fn tell_quorums(registry: &Registry, items: &[Item]) -> Vec<Quorum> {
+    let committees: BTreeSet<_> = items.iter().map(|item| &item.payload.operator_ids).collect();
+    let ids: BTreeSet<_> = committees.iter().copied().flatten().copied().collect();
+    let judgement = registry.judge_operators(ids).await;
+    let quorums: Vec<_> = committees.into_iter().map(|ids| judgement.quorum(ids)).collect();
+    quorums.iter().for_each(|quorum| registry.tell_quorum(quorum));
+    quorums
 }
 
 /// The layout of entries that have passed [`check`].

@@ -55,6 +55,8 @@ const OPTIONAL_PANELS = /signer|group|^Losses/i;
 const WITHOUT_CAUSE = [
   // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences or payloads of their own.
   /^Capstan(Standby|Signer|Disk|Preferences|BuildersMissing|Payload)/,
+  // Its rules never change; the scenario `out-of-date` raises the cause.
+  /^CapstanOutOfDate$/,
   // An operator's beacon nodes are proxies of one node, so they have the same blocks.
   /^CapstanBeaconNode(OtherBranch|Behind)$/,
   // It counts 15 whole minutes, and no beacon node here fails a request for so long.

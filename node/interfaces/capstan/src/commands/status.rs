@@ -10,8 +10,10 @@ use api::{
     Cluster, ClusterCondition, Clusters, Completeness, RegistryStatus, Relay, Status, ValidatorsStatus,
 };
 use clap::Args;
+use common::time::unix_seconds;
 use common::words::{by_count, listed, plural};
 use daemon::config::{Layers, load_partial};
+use types::status::Finding;
 
 use super::causes;
 use super::node_args::if_exists;
@@ -117,14 +119,13 @@ impl fmt::Display for OwnersText<'_> {
                 plural(one.messages_sent.saturating_add(one.messages_received), "message"),
             )?;
             let counts = [
-                plural(one.failed_attestations, "failed attestation"),
-                plural(one.unusable_shares, "unusable share"),
-                plural(one.contract_events, "contract event"),
+                (one.failed_attestations, "failed attestation"),
+                (one.unusable_shares, "unusable share"),
+                (one.contract_events, "contract event"),
             ];
-            counts
-                .iter()
-                .filter(|count| !count.starts_with('0'))
-                .try_for_each(|count| write!(f, ", {count}"))?;
+            for (count, noun) in counts.into_iter().filter(|(count, _)| *count > 0) {
+                write!(f, ", {}", plural(count, noun))?;
+            }
         }
         Ok(())
     }
@@ -180,6 +181,15 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
     writeln!(f)
 }
 
+fn write_forks(f: &mut fmt::Formatter<'_>, forks: Option<&api::NextForks>) -> fmt::Result {
+    let Some(forks) = forks else { return writeln!(f, "forks       not known until a beacon node answers") };
+    for (lead, (line, lacking)) in ["forks", ""].into_iter().zip(forks.describe(unix_seconds())) {
+        writeln!(f, "{lead:12}{line}")?;
+        lacking.iter().try_for_each(|lack| writeln!(f, "              lacking: {}", lack.sentence))?;
+    }
+    Ok(())
+}
+
 fn write_causes(f: &mut fmt::Formatter<'_>, status: &Status) -> fmt::Result {
     let all = &status.causes;
     causes::roots(all).try_for_each(|root| {
@@ -211,6 +221,7 @@ impl fmt::Display for StatusText<'_> {
         self.0.signer.iter().try_for_each(|signer| write_signer(f, signer))?;
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
+        write_forks(f, self.0.next_forks.as_ref())?;
         beacon.nodes.iter().try_for_each(|node| write_beacon_node(f, node, self.0.is_observer))?;
         write!(f, "peers       {}", peers.connected)?;
         if !peers.trusted.is_empty() {
@@ -312,11 +323,14 @@ impl fmt::Display for RegistryText<'_> {
             )?;
         }
         if let Some(api::Snapshot { block, finding, .. }) = snapshot {
-            let words = match finding.as_str() {
-                "unread" => "is not verified against the chain yet: nothing is signed until then",
-                "same" => "matches the chain",
-                "other_block" => "was WRONG and is not used: its block is not in the chain",
-                _ => "was WRONG and is not used: the state at its block differs",
+            let words = match finding.known() {
+                Some(Finding::Unread) => {
+                    "is not verified against the chain yet: nothing is signed until then"
+                }
+                Some(Finding::Same) => "matches the chain",
+                Some(Finding::OtherBlock) => "was WRONG and is not used: its block is not in the chain",
+                Some(Finding::OtherState) => "was WRONG and is not used: the state at its block differs",
+                None => "has a result that this version does not know",
             };
             write!(f, "\n            the initial snapshot at block {block} {words}")?;
         }
@@ -491,8 +505,7 @@ score       estimate: 97.50 % (LOW) in 24 hours, 99.90 % in 30 days (900 epochs 
         );
         assert_eq!(read(proven(None, false)), "synced to block 90, not verified complete yet");
         let snapshot = |finding: &str| {
-            let snapshot =
-                api::Snapshot { block: 7, finding: finding.to_owned(), ..api::Snapshot::default() };
+            let snapshot = api::Snapshot { block: 7, finding: finding.into(), ..api::Snapshot::default() };
             read(Completeness { holes: 2, repaired: 1, snapshot: Some(snapshot), ..proven(Some(90), true) })
         };
         let told = snapshot("same");

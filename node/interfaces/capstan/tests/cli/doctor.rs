@@ -108,6 +108,19 @@ fn the_gas_limit_is_held_against_the_chains() {
 }
 
 #[test]
+fn the_next_fork_is_named_with_what_lacks_for_it() {
+    let epoch = node::epoch_in(18 * 86_400 + 3_600);
+    let place = place(&node::start_before_gloas(epoch, Answer::ok("")));
+    let told = place.run(&["doctor", "--config", "capstan.toml"]).stdout;
+    let lines = [
+        &format!("Ethereum: Gloas in 18 days, at epoch {epoch} (2"),
+        "SSV: none is scheduled",
+        "builders is empty",
+    ];
+    assert!(lines.iter().all(|words| told.contains(words)), "{told}");
+}
+
+#[test]
 fn a_relay_that_gloas_would_take_away_is_a_warning_in_the_week_before() {
     let is_warned = |days: u64, to_registrations: Answer, builders: &str| {
         let place = place(&node::start_before_gloas(node::epoch_in(days * 86_400), to_registrations));

@@ -29,6 +29,7 @@ impl Known {
         reasons.extend(crate::audit::doubt(&known, is_idle));
         reasons.extend(reach::reasons(&self.network.reach().borrow()));
         reasons.extend(self.deafness.reasons());
+        reasons.extend(self.out_of_date.reason());
         reasons
     }
 

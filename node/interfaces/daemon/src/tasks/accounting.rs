@@ -14,6 +14,7 @@
 mod chain_tests;
 mod earnings;
 mod outlook;
+mod version;
 mod weights;
 
 use std::collections::BTreeMap;
@@ -93,6 +94,7 @@ pub struct Accounting {
     accounts: Arc<Mutex<Accounts>>,
     selected: Arc<Mutex<SelectedValidators>>,
     earnings: Arc<Mutex<earnings::Earnings>>,
+    version: Arc<Mutex<version::Version>>,
 }
 
 impl Accounting {
@@ -172,6 +174,7 @@ impl Accounting {
                 if open.block_number().await? < applied {
                     return Ok(None);
                 }
+                self.read_version(&open, round).await;
                 if let Some(operator) = selection.operator(&registry.set()) {
                     self.read_earnings(&open, operator, round).await;
                 }
@@ -181,6 +184,7 @@ impl Accounting {
                 Ok(open) => (client, pause) = (open, 1),
                 Err(error) => {
                     tracing::debug!(%error, "balances and fees could not be read");
+                    self.note_other_contract(&error);
                     for account in
                         self.accounts.lock().clusters.values_mut().filter(|account| account.due <= round)
                     {

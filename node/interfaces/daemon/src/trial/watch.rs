@@ -12,11 +12,12 @@ use futures::future::select_all;
 use health::{Code, Report};
 use operator::dry_run::{DryRun, DryRunResults};
 use registry::Problem;
+use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use types::{OperatorId, Slot};
+use types::{Open, OperatorId, Slot};
 
 use super::usage::{Reading, Usage};
 use super::validators::{self, Comparison};
@@ -35,15 +36,17 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(60);
 const PEER_SEARCH_EPOCHS: u64 = 2;
 /// Attempts to compare the validators while they differ: one of the two nodes may be a block ahead.
 const COMPARISONS: usize = 3;
+/// Slots until the node has judged whether it is out of date.
+const SIGNS_SLOTS: u32 = 3;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A health reason that was reported while duties were judged.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Trip {
     /// The reason's code.
-    pub code: &'static str,
+    pub code: Open<Code>,
     /// The code of its cause, if it never occurred without one.
-    pub explained_by: Option<&'static str>,
+    pub explained_by: Option<Open<Code>>,
     /// Its first message.
     pub message: String,
     /// Whether it made the node unready; otherwise it is a note.
@@ -161,6 +164,8 @@ impl Watch<'_> {
         }
         let Some(known) = view.node.known.load_full() else { return };
         if view.status().await.validators.mine == 0 {
+            // It may be unable to read their registrations, which takes a moment to tell.
+            sleep(known.clock.times().slot() * SIGNS_SLOTS).await;
             return;
         }
         if !config.checkpoint.sources.is_empty() {
@@ -268,11 +273,12 @@ impl Seen {
         self.unready_slots = self.unready_slots.saturating_add(u64::from(!health.is_ready()));
         let mut counted = BTreeSet::new();
         for cause in health.causes.iter().filter(|cause| counted.insert(cause.code)) {
-            let (code, explained_by) = (cause.code.name(), cause.explained_by.map(Code::name));
+            let code = Open::Known(cause.code);
+            let explained_by = cause.explained_by.map(Open::Known);
             match self.trips.iter_mut().find(|trip| trip.code == code) {
                 Some(trip) => {
                     trip.slots = trip.slots.saturating_add(1);
-                    trip.explained_by = explained_by.and(trip.explained_by);
+                    trip.explained_by = explained_by.and(trip.explained_by.take());
                 }
                 None => self.trips.push(Trip {
                     code,
@@ -306,7 +312,7 @@ mod tests {
         let down = |detail: &str| Reason::BeaconUnavailable { detail: detail.to_owned() };
         let seen = seen(vec![vec![down("refused")], vec![], vec![down("timed out"), down("syncing")]]);
         let [trip] = &seen.trips[..] else { panic!("{:?}", seen.trips) };
-        assert_eq!((trip.code, trip.first_slot, trip.slots), ("beacon_unavailable", 5, 2));
+        assert_eq!((trip.code.name(), trip.first_slot, trip.slots), ("beacon_unavailable", 5, 2));
         assert!(trip.is_obstacle && trip.message.contains("refused"), "{trip:?}");
     }
 

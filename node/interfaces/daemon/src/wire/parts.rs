@@ -26,6 +26,7 @@ use crate::control::reload::Reloader;
 use crate::deafness::Deafness;
 use crate::lifecycle::{STOP_TIMEOUT, Tasks};
 use crate::node::{Known, RunningNode};
+use crate::out_of_date::{self, OutOfDate};
 use crate::setup::{Setup, key_text};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::observer_task::ObserverParts;
@@ -278,6 +279,7 @@ impl<'a> Wiring<'a> {
             dropped_traces,
             deafness,
             spare_clients,
+            out_of_date: OutOfDate::default(),
             graffiti: config.proposals.graffiti.clone(),
         });
         self.node.known.store(Some(Arc::clone(&known)));
@@ -299,6 +301,8 @@ impl<'a> Wiring<'a> {
             "next sync committee",
             next_sync_committee::run(Arc::clone(self.node), rules()),
         );
+        let signs = out_of_date::run(Arc::clone(self.node), Arc::clone(known), beacon.clone());
+        self.tasks.start_cancellable("signs of being out of date", signs);
         let with_queues = self.setup.config.beacon.read_queues;
         let stakes = accounting.clone().follow_stakes(
             beacon,

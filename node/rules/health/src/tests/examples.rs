@@ -145,6 +145,12 @@ pub(super) fn example(code: Code) -> Reason {
         C::BeaconNodeNoEvents => R::BeaconNodeNoEvents { detail },
         C::RelayFailing => R::RelayFailing { detail },
         C::RelayMissing => R::RelayMissing { detail },
+        C::OutOfDate => R::OutOfDate {
+            signs: vec![
+                crate::Outdated::Registrations { count: 9, owners: 3, since_block: 77 },
+                crate::Outdated::ContractVersion { version: "v2.1.0".into() },
+            ],
+        },
         C::BuildersMissing => R::BuildersMissing,
         C::FeeRecipientsRefused => R::FeeRecipientsRefused { detail },
         C::SpareExecutionClientDown => R::SpareExecutionClientDown { name, why },

@@ -238,7 +238,7 @@ fn fact(place: LogPlace, entry: &Entry, operators_of: impl Fn(&Address) -> Vec<O
             Fact::ValidatorAssigned(assignment(validator, owner, operators))
         }
         Action::ValidatorRefused(refused) => {
-            let Refused { validator, owner, operators, reason } = *refused;
+            let Refused { validator, owner, operators, reason, .. } = *refused;
             let (reason, because) = reason.describe();
             Fact::ValidatorRefused(Refusal { validator, reason, because, cluster: cluster(owner, operators) })
         }

@@ -48,7 +48,8 @@ fn rare_events_fit_their_schemas() {
 #[test]
 fn a_refusal_reaches_the_owner_that_was_refused_and_leaves_with_its_block() {
     let (owner, reason) = (Address::repeat_byte(0xcd), RefusalReason::OtherOwner);
-    let refused = Refused { validator: None, owner, operators: vec![OperatorId(1)], reason };
+    let refused =
+        Refused { validator: None, owner, operators: vec![OperatorId(1)], reason, proves_key: false };
     let fee = "7".parse().unwrap();
     let declared = Action::OperatorFeeDeclared { operator: OperatorId(1), owner: Address::ZERO, fee };
     let (journal, mut both) = (Journal::new(), activity(&[(4, 0xa4), (5, 0xa5)]));

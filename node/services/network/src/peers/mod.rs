@@ -5,6 +5,7 @@ pub(crate) mod file;
 pub(crate) mod gate;
 pub(crate) mod kept;
 pub(crate) mod parting;
+pub(crate) mod reception;
 pub(crate) mod relapses;
 pub(crate) mod relevance;
 mod saved;

@@ -7,6 +7,7 @@ pub(crate) mod upnp;
 use libp2p::PeerId;
 
 use crate::address::TrustedPeer;
+use crate::peers::reception::TurnedAway;
 
 /// Reachability, as of the last heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -18,6 +19,8 @@ pub struct Reach {
     pub trusted: Vec<TrustedStatus>,
     /// Problems with our own host names and with UPnP, each with its remedy.
     pub problems: Vec<String>,
+    /// Set while most nodes are on another domain, or keep dropping this one.
+    pub turned_away: Option<TurnedAway>,
 }
 
 /// One trusted peer's status.

@@ -157,6 +157,7 @@ impl Service {
                 // It matched a moment ago: one of us is switching forks while a second connection opens.
                 return None;
             }
+            self.note_handshake(peer, &info.network_id);
             let theirs = truncated(&info.network_id);
             info!(%peer, theirs = %theirs.escape_debug(), %ours, "the peer is on a different network or fork");
             let rest = if is_other_fork { OTHER_FORK_BACKOFF } else { OTHER_NETWORK_BACKOFF };

@@ -9,6 +9,7 @@ mod handshake;
 mod known;
 mod peers;
 mod reach;
+mod reception;
 mod search;
 mod streams;
 mod trusted;
@@ -47,6 +48,7 @@ use crate::handle::{Command, EVENT_QUEUE, Publication};
 use crate::peers::candidates::{Candidates, Sighting};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
+use crate::peers::reception::Reception;
 use crate::peers::relapses::RedialBackoffs;
 use crate::peers::table::PeerTable;
 use crate::peers::trusted::Trusted;
@@ -116,6 +118,7 @@ pub(crate) struct Service {
     /// How long a connection may lack a gossip stream.
     stream_wait: Duration,
     relapses: RedialBackoffs,
+    reception: Reception,
     search: Option<Search>,
     /// Our messages whose topic had no peer yet.
     unsent: Unsent,
@@ -192,6 +195,7 @@ impl Service {
             stream_wait,
         } = parts;
         Self {
+            reception: Reception::new(rules.inbound_capacity.is_none()),
             swarm,
             router,
             discovery,
@@ -287,7 +291,10 @@ impl Service {
     fn discovered(&mut self, discovered: Discovered) {
         match discovered {
             Discovered::Node(enr) => self.node_found(&enr, Sighting::Reported),
-            Discovered::Live(enr) => self.node_found(&enr, Sighting::Live),
+            Discovered::Live(enr, ip) => {
+                self.note_session(&enr, ip);
+                self.node_found(&enr, Sighting::Live);
+            }
             Discovered::OwnAddress => self.refresh_record(),
         }
     }

@@ -87,6 +87,7 @@ impl Service {
     }
 
     fn on_disconnected(&mut self, peer: PeerId) {
+        self.note_closing(peer);
         let score = self.router.lock().score(&peer).unwrap_or(0.0);
         let Some(known) = self.peers.get(&peer) else { return };
         let (direction, known_as) = (known.direction, as_candidate(peer, known));

@@ -57,6 +57,7 @@ impl Service {
             addresses: self.own_addresses(),
             trusted: self.trusted.status(&self.names),
             problems: self.address_problems(),
+            turned_away: self.turned_away(),
         };
         self.ports.reach.send_if_modified(|known| {
             // Our main identity logs the same problems.

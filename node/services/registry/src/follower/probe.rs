@@ -160,6 +160,11 @@ impl Probe {
         Some(root.is_some())
     }
 
+    /// The time of its latest fork, in Unix seconds, if it tells.
+    pub async fn last_fork_time(&self) -> Option<u64> {
+        self.client.last_fork_time().await.ok().flatten()
+    }
+
     /// Whether it answers `eth_getBlockReceipts`.
     pub async fn has_receipts(&self) -> bool {
         self.client.limits.receipts() == Has::Yes

@@ -92,6 +92,7 @@ impl Keeper {
         }
         let mut batch = self.batch(work, end, !ours.is_empty());
         let mut activity = work.activity.take().unwrap_or_else(|| self.activity.clone());
+        activity.unknown = work.unknown.or(activity.unknown);
         activity.move_to(end.number, std::mem::take(&mut work.entries));
         activity.put(&self.activity, &mut batch)?;
         self.reading.put(end, &mut batch)?;

@@ -100,7 +100,7 @@ fn decode_range(client: &Client, found: Found, last: u64, is_proven: bool) -> Ra
     }
 }
 
-/// Decodes the logs of a block, leaving out any that are not known contract events.
+/// Decodes the logs of a block.
 fn decode_block(found: &FoundBlock) -> EventBlock {
     let at = found.block;
     let decoded = |log: &RawLog| {
@@ -116,5 +116,7 @@ fn decode_block(found: &FoundBlock) -> EventBlock {
         Some(EventAt { index: log.index(), topic, event })
     };
     let events = found.logs.iter().filter_map(decoded).collect();
-    EventBlock { block: at, timestamp: found.timestamp, events }
+    let mut topics = found.logs.iter().filter_map(|log| log.topics.first().copied());
+    let unknown = topics.find(|topic| !contracts_abi::is_known_topic(topic));
+    EventBlock { block: at, timestamp: found.timestamp, events, unknown }
 }

@@ -213,7 +213,7 @@ fn correct_entry(activity: &mut Activity, block: &EventBlock, at: &EventAt, appl
     }
     let place = LogPlace { block: block.block.number, index: at.index };
     let entries = Arc::make_mut(&mut activity.entries);
-    match Action::of(event, applied.outcome) {
+    match Action::of(event, applied) {
         Some(action) => entries
             .insert(place, Arc::new(Entry { block_hash: block.block.hash, time: block.timestamp, action })),
         None => entries.remove(&place),

@@ -17,6 +17,8 @@ pub(crate) struct EventBlock {
     /// Unix seconds. In a range that is not proven it is an upper limit, on the right side of Glamsterdam.
     pub timestamp: u64,
     pub events: Vec<EventAt>,
+    /// The first topic of a log that is no known event.
+    pub unknown: Option<Root>,
 }
 
 impl EventBlock {

@@ -41,6 +41,8 @@ pub(super) struct PendingCommit {
     pub milestone: Option<Milestone>,
     /// The events that took effect.
     pub entries: Vec<(LogPlace, Arc<Entry>)>,
+    /// The topic of an unknown event, and its block.
+    pub unknown: Option<(Root, u64)>,
     /// Events of a resync, which replace ours.
     pub activity: Option<Activity>,
     /// The checkpoint's updated record, if it has changed.

@@ -41,6 +41,14 @@ pub(crate) struct Applied {
     pub secret: Opened,
 }
 
+impl Applied {
+    /// The nonce that a registration has used up.
+    pub(crate) fn nonce(&self) -> u64 {
+        let Some(Change::Owner(Changed { before: Some(row), .. })) = self.changes.first() else { return 0 };
+        row.next_nonce.into()
+    }
+}
+
 /// Our usable share in an event, if any. An error means that it could not be checked, and the event must not
 /// be applied.
 pub(crate) type Opened = Result<Option<(SharePlace, ShareKey)>, ArmFailed>;

@@ -15,13 +15,15 @@ use std::sync::Arc;
 use alloy_primitives::U256;
 use contracts_abi::RegistryEvent;
 use execution::BlockRef;
+use keyshares::Registration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use store::{Batch, RegistryDb, RegistryTable};
+use types::rules::ShareLayout;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::error::RegistryError;
-use crate::state::apply::{Malformed, Outcome};
+use crate::state::apply::{Applied, Malformed, Outcome};
 use crate::state::changes;
 use crate::storage::db::LogPlace;
 
@@ -34,11 +36,9 @@ const EARLIER_BLOCKS: u64 = 10_000;
 /// Rows of the cursor table.
 const SPAN: &[u8] = b"activity";
 const REPAIR: &[u8] = b"repair";
-/// Key prefix, in the cursor table, of event kinds unknown to older versions, which would reject them in the
-/// activity table.
-const LATER_KINDS: &[u8] = b"event/";
-/// The same for refusals with a reason from Glamsterdam on, which older versions would reject there too.
-const LATER_REASONS: &[u8] = b"refusal/";
+const UNKNOWN: &[u8] = b"unknown";
+/// Prefixes, in the cursor table, under which stored registries have refusals and declared fees.
+const STORED_APART: [&[u8]; 2] = [b"event/", b"refusal/"];
 /// Prefix, in the cursor table, of [`Activity::earlier`].
 const EARLIER: &[u8] = b"earlier/";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
@@ -57,6 +57,8 @@ pub struct Activity {
     pub earlier: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
     /// The latest correction of the state by a resync.
     pub repair: Option<Arc<Repair>>,
+    /// The topic and block of the latest event that was not known when it was read.
+    pub unknown: Option<(Root, u64)>,
     /// This branch's finalized block; `None` until an execution client reports it in this process.
     pub finalized: Option<Finalized>,
     /// Whether all blocks were verified against their headers, so no event is missing. Set when published.
@@ -112,6 +114,9 @@ pub struct Refused {
     pub operators: Vec<OperatorId>,
     /// The rule that it breaks.
     pub reason: RefusalReason,
+    /// It is of an unknown kind, and yet has the key's signature. Stored refusals may lack this.
+    #[serde(default)]
+    pub proves_key: bool,
 }
 
 /// The rule that a registration breaks.
@@ -141,6 +146,12 @@ pub enum RefusalReason {
 }
 
 impl RefusalReason {
+    /// Whether a later format would be refused so. An earlier format, or a wrong nonce, is the owner's fault.
+    #[must_use]
+    pub const fn is_unknown_kind(self) -> bool {
+        matches!(self, Self::SharesLength | Self::ProofsTooEarly)
+    }
+
     /// Its name in events, and advice to the owner.
     #[must_use]
     pub const fn describe(self) -> (&'static str, &'static str) {
@@ -233,20 +244,27 @@ pub struct Repair {
 impl Action {
     /// Returns an event's effect, if any. It is the same for every operator: a validator is registered even
     /// if our share is unusable.
-    pub(crate) fn of(event: &RegistryEvent, outcome: Outcome) -> Option<Self> {
+    pub(crate) fn of(event: &RegistryEvent, applied: &Applied) -> Option<Self> {
+        let outcome = applied.outcome;
         let ids = |ids: &[u64]| ids.iter().copied().map(OperatorId).collect();
         let key = |key: &[u8]| PublicKeyBytes::try_from(key).ok();
         if let Outcome::Skipped(why) = outcome
             && why != Malformed::OwnShare
         {
-            let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, .. } = event else {
+            let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event else {
                 return None;
             };
+            let reason = RefusalReason::of(why)?;
+            let nonce = applied.nonce();
+            let layout = ShareLayout::Plain;
+            let registration =
+                Registration { owner: *owner, nonce, operator_ids, public_key, shares, layout };
             return Some(Self::ValidatorRefused(Box::new(Refused {
                 validator: key(public_key),
                 owner: *owner,
                 operators: ids(operator_ids),
-                reason: RefusalReason::of(why)?,
+                reason,
+                proves_key: reason.is_unknown_kind() && registration.proves_key(),
             })));
         }
         Some(match event {
@@ -299,23 +317,13 @@ impl Action {
     }
 }
 
-impl Entry {
-    /// Its table and key.
-    fn row(&self, place: LogPlace) -> (RegistryTable, Vec<u8>) {
-        use RefusalReason::{Committee, OtherOwner, SharesLength, Signature};
-        if let Action::ValidatorRefused(refused) = &self.action
-            && !matches!(refused.reason, Committee | SharesLength | Signature | OtherOwner)
-        {
-            (RegistryTable::Cursor, [LATER_REASONS, &place.key()].concat())
-        } else if matches!(self.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. }) {
-            (RegistryTable::Cursor, [LATER_KINDS, &place.key()].concat())
-        } else {
-            (RegistryTable::Activity, place.key())
-        }
-    }
-}
-
 impl Activity {
+    /// The topic and block of the latest event that this version does not know.
+    #[must_use]
+    pub fn unknown_event(&self) -> Option<(Root, u64)> {
+        self.unknown.filter(|(topic, _)| !contracts_abi::is_known_topic(topic))
+    }
+
     /// Loads the stored events. A registry of an older version, or from a snapshot, has none up to its
     /// cursor.
     pub(crate) fn load(db: &RegistryDb, cursor: Option<BlockRef>) -> Result<Self, RegistryError> {
@@ -333,8 +341,10 @@ impl Activity {
             })
             .map(|()| entries)
         };
-        let mut entries = read(RegistryTable::Cursor, LATER_REASONS)?;
-        entries.extend(read(RegistryTable::Cursor, LATER_KINDS)?);
+        let mut entries = BTreeMap::new();
+        for prefix in STORED_APART {
+            entries.extend(read(RegistryTable::Cursor, prefix)?);
+        }
         entries.extend(read(RegistryTable::Activity, &[])?);
         Ok(Self {
             first_block,
@@ -342,6 +352,11 @@ impl Activity {
             entries: Arc::new(entries),
             earlier: Arc::new(read(RegistryTable::Cursor, EARLIER)?),
             repair: repair.map(Arc::new),
+            unknown: db
+                .get(RegistryTable::Cursor, UNKNOWN)?
+                .map(|bytes| decode(&bytes))
+                .transpose()?
+                .flatten(),
             finalized: None,
             is_proven: false,
         })
@@ -360,6 +375,7 @@ impl Activity {
     pub(crate) fn move_to(&mut self, end: u64, new: Vec<(LogPlace, Arc<Entry>)>) {
         self.highest_block = self.highest_block.max(end);
         self.first_block = self.first_block.min(end.saturating_add(1));
+        self.unknown.take_if(|(_, block)| *block > end);
         let recent = end.saturating_sub(EARLIER_BLOCKS)..self.first_block;
         let ends = [self.earlier.first_key_value(), self.earlier.last_key_value()];
         if ends.into_iter().flatten().any(|(place, _)| !recent.contains(&place.block)) {
@@ -392,6 +408,9 @@ impl Activity {
         if let Some(repair) = self.repair.as_deref().filter(|_| self.repair != stored.repair) {
             batch.put(RegistryTable::Cursor, REPAIR, encode(repair)?);
         }
+        if self.unknown != stored.unknown {
+            batch.put(RegistryTable::Cursor, UNKNOWN, encode(&self.unknown)?);
+        }
         if !Arc::ptr_eq(&self.earlier, &stored.earlier) {
             for changed in changes(&stored.earlier, &self.earlier) {
                 let key = [EARLIER, &changed.key.key()].concat();
@@ -406,12 +425,18 @@ impl Activity {
             return Ok(());
         }
         for changed in changes(&stored.entries, &self.entries) {
-            if let Some((table, key)) = changed.before.map(|entry| entry.row(changed.key)) {
-                batch.remove(table, key);
+            let key = changed.key.key();
+            let may_be_apart = |entry: &Arc<Entry>| {
+                matches!(entry.action, Action::ValidatorRefused(_) | Action::OperatorFeeDeclared { .. })
+            };
+            if changed.before.as_ref().is_some_and(may_be_apart) {
+                for prefix in STORED_APART {
+                    batch.remove(RegistryTable::Cursor, [prefix, &key].concat());
+                }
             }
-            if let Some(entry) = changed.after {
-                let (table, key) = entry.row(changed.key);
-                batch.put(table, key, encode(&*entry)?);
+            match changed.after {
+                Some(entry) => batch.put(RegistryTable::Activity, key, encode(&*entry)?),
+                None => batch.remove(RegistryTable::Activity, key),
             }
         }
         Ok(())

@@ -42,7 +42,7 @@ fn events_are_committed_and_undone_with_their_blocks() {
 }
 
 #[test]
-fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
+fn refusals_and_declared_fees_are_kept_and_undone_also_where_they_are_stored_apart() {
     let (dir, spy, mut keeper) = one_validator();
     let fee = alloy_primitives::U256::from(7);
     let third = vec![
@@ -62,9 +62,38 @@ fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
     let before = keeper.activity().clone();
     drop(keeper);
 
-    let rows = store::RegistryDb::open(dir.path()).unwrap().rows(store::RegistryTable::Activity, &[]);
-    assert_eq!(rows.unwrap().len(), 5);
-    assert_eq!(*Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().activity(), before);
+    let db = store::RegistryDb::open(dir.path()).unwrap();
+    let mut batch = store::Batch::new();
+    let rows = db.rows(store::RegistryTable::Activity, &[]).unwrap();
+    for ((key, value), prefix) in rows.into_iter().skip(6).zip(["refusal/", "event/"]) {
+        batch.put(store::RegistryTable::Cursor, [prefix.as_bytes(), &key].concat(), value);
+        batch.remove(store::RegistryTable::Activity, key);
+    }
+    db.commit(batch).unwrap();
+    drop(db);
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
+    assert_eq!(*keeper.activity(), before);
+    keeper.roll_back(keeper.known_blocks()[1]).unwrap();
+    drop(keeper);
+    assert_eq!(Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().activity().entries.len(), 5);
+}
+
+#[test]
+fn an_unknown_event_is_kept_until_its_block_is_undone_or_it_is_known() {
+    let (dir, spy, mut keeper) = one_validator();
+    let topic = types::Root::repeat_byte(7);
+    let mut range = events(3, Vec::new());
+    range.blocks[0].unknown = Some(topic);
+    keeper.apply(&range).unwrap();
+    keeper.apply(&events(4, Vec::new())).unwrap();
+    drop(keeper);
+    let mut keeper = Keeper::open(&setup(dir.path(), 1, &spy)).unwrap();
+    assert_eq!(keeper.activity().unknown_event(), Some((topic, 3)));
+    let unknown = contracts_abi::topic("Upgraded").map(|topic| (topic, 3));
+    assert_eq!(crate::Activity { unknown, ..keeper.activity().clone() }.unknown_event(), None);
+    keeper.roll_back(keeper.known_blocks()[2]).unwrap();
+    drop(keeper);
+    assert_eq!(Keeper::open(&setup(dir.path(), 1, &spy)).unwrap().activity().unknown_event(), None);
 }
 
 #[test]

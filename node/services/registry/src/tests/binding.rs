@@ -17,7 +17,7 @@ fn written(dir: &Path, spy: &Arc<Spy>) {
     let all = operators(4).into_iter().chain([registration(owner(1), 0, &FOUR, 50)]);
     let event_at = |(index, event)| EventAt { index, topic: Root::ZERO, event: Some(event) };
     let events = (0..).zip(all).map(event_at).collect();
-    let blocks = vec![EventBlock { block, timestamp: 0, events }];
+    let blocks = vec![EventBlock { block, timestamp: 0, events, unknown: None }];
     keeper.apply(&Range { blocks, end: block, end_time: 0, is_proven: true, holes: 0 }).unwrap();
 }
 

@@ -37,7 +37,7 @@ fn block(number: u64, events: Vec<Option<RegistryEvent>>) -> Range {
     let blocks = if events.is_empty() {
         vec![]
     } else {
-        vec![EventBlock { block: at(number), timestamp: 77, events }]
+        vec![EventBlock { block: at(number), timestamp: 77, events, unknown: None }]
     };
     Range { blocks, end: at(number), end_time: 77, is_proven: true, holes: 0 }
 }

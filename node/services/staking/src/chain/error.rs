@@ -101,13 +101,26 @@ pub enum ChainError {
     },
     /// Not a supported contract.
     #[error(
-        "the contract at {address} is not a supported SSV registry (reported version {version:?}): check `contract` in the network file"
+        "the contract at {address} is not a supported SSV registry (reported version {version:?}): upgrade Capstan if SSV has \
+         upgraded it, or else check `contract` in the network file"
     )]
     OtherContract {
         /// The address from the network file.
         address: Address,
         /// The answer to `getVersion`, if there is one.
         version: String,
+    },
+    /// SSV has changed since this version, so nodes may skip what it would register.
+    #[error("{}. Nothing was registered", health::Outdated::sentence(.0))]
+    OutOfDate(Vec<health::Outdated>),
+    /// Several owners register in a format that is not known, and their stake cannot be looked up.
+    #[error(
+        "Capstan may be out of date: several owners' recent registrations are of a kind that it cannot read, and their stake \
+         cannot be looked up ({why}). Give a working beacon node with --beacon-url"
+    )]
+    MaybeOutOfDate {
+        /// Why not.
+        why: String,
     },
     /// The contract would refuse, or has refused, the call.
     #[error("the registry contract rejects the call: {0}")]
@@ -356,6 +369,9 @@ pub enum ChainError {
     /// The signer did not sign.
     #[error("the signer failed: {0}")]
     Signer(String),
+    /// The remote signer does not answer.
+    #[error("the signer failed: {0}")]
+    SignerUnavailable(String),
     /// The registry has no token.
     #[error("this network's registry has no SSV token")]
     NoToken,
@@ -469,6 +485,7 @@ impl ChainError {
             Self::OtherChain { .. }
                 | Self::NoContract { .. }
                 | Self::OtherContract { .. }
+                | Self::OutOfDate(_)
                 | Self::MaybeRepeated(_)
                 | Self::MaybeTaken { .. }
                 | Self::NothingToReplace(_)

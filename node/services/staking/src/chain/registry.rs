@@ -18,6 +18,7 @@ use super::basis::CheckpointSource;
 use super::claims::CachedLogs;
 use super::error::ChainError;
 use super::eth::Topics;
+use super::nodes::Listener;
 use super::rpc::{REQUEST_TIMEOUT, Rpc};
 use super::weight::Sources;
 
@@ -85,6 +86,8 @@ pub struct Registry {
     pub(super) history_urls: Vec<Url>,
     /// First block whose logs the client has not pruned.
     pub(super) oldest: OnceCell<u64>,
+    /// The node that is asked which operators it hears.
+    pub(crate) listener: Option<Listener>,
 }
 
 /// Where notes and warnings go: to the user's [`Reporter`], or else to `tracing`.
@@ -160,6 +163,7 @@ impl Registry {
             basis: None,
             history_urls: Vec::new(),
             oldest: OnceCell::new(),
+            listener: None,
         })
     }
 
@@ -167,6 +171,12 @@ impl Registry {
     #[must_use]
     pub fn with_reporter(self, out: Arc<dyn Reporter>) -> Self {
         Self { out: Output(Some(out)), ..self }
+    }
+
+    /// Asks this node which operators it hears.
+    #[must_use]
+    pub fn with_listener(self, listener: Listener) -> Self {
+        Self { listener: Some(listener), ..self }
     }
 
     /// For each of these validators, whether `owner` has it registered now.
@@ -199,6 +209,14 @@ impl Registry {
             step();
         }
         Ok(answers)
+    }
+
+    /// What the contract's `getVersion` returns now.
+    ///
+    /// # Errors
+    /// [`ChainError`]
+    pub async fn present_version(&self) -> Result<String, ChainError> {
+        read_version(&self.rpc, self.address).await
     }
 
     /// The number of the latest block.
@@ -264,6 +282,30 @@ impl Registry {
             read(done);
         };
         self.each_log(&coverage, &Query { contract: self.address, topics }, latest, take_all).await
+    }
+
+    /// Gives `take` the logs with these topics from the checkpoint, or else the contract's first block, on.
+    /// They are neither verified nor kept. Returns the last block.
+    pub(super) async fn each_log_since_checkpoint(
+        &self,
+        topics: Topics,
+        mut take: impl FnMut(ContractLog),
+    ) -> Result<u64, ChainError> {
+        let checkpoint = self.checkpoint_block().await?;
+        let first = checkpoint.map_or(self.rules.deploy_block, |block| block.number.saturating_add(1));
+        let coverage = self.coverage(first).await?;
+        if coverage.first > first {
+            return Err(ChainError::Pruned { block: first });
+        }
+        let latest = self.rpc.block_number().await?;
+        let mut read =
+            delayed_progress(&*self.out, "reading the operators' validators", latest.saturating_sub(first));
+        let take_all = |done, listed: Vec<ContractLog>| {
+            listed.into_iter().for_each(&mut take);
+            read(done);
+        };
+        self.each_log(&coverage, &Query { contract: self.address, topics }, latest, take_all).await?;
+        Ok(latest)
     }
 
     /// The reader that verifies logs against the blocks.
@@ -379,11 +421,16 @@ fn delayed_progress(out: &dyn Reporter, what: &'static str, total: u64) -> impl 
     }
 }
 
+/// Empty if the contract tells none.
+async fn read_version(rpc: &Rpc, address: Address) -> Result<String, ChainError> {
+    match rpc.view(address, view::version_call()).await {
+        Ok(answer) => Ok(view::read_version(&answer).unwrap_or_default()),
+        Err(ChainError::Reverted(_)) => Ok(String::new()),
+        Err(error) => Err(error),
+    }
+}
+
 async fn detect_generation(rpc: &Rpc, address: Address) -> Result<Generation, ChainError> {
-    let version = match rpc.view(address, view::version_call()).await {
-        Ok(answer) => view::read_version(&answer).unwrap_or_default(),
-        Err(ChainError::Reverted(_)) => String::new(),
-        Err(error) => return Err(error),
-    };
+    let version = read_version(rpc, address).await?;
     Generation::from_version(&version).ok_or(ChainError::OtherContract { address, version })
 }

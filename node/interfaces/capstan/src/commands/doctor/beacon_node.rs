@@ -4,20 +4,16 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use beacon::{BeaconNodes, ClockOffset, Expectations, RelayState, Settings};
-use common::time::unix_seconds;
 use daemon::config::NodeConfig;
-use daemon::expected_fork::UnscheduledFork;
 use daemon::setup::beacon_settings;
-use daemon::unlisted_relays::{lacks_builders, near_gloas};
-use daemon::view::fork_reason;
 use futures::future::join_all;
 use health::{Code, Reason};
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
 use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 
-use super::report::{Finding, Grade, millis, whole_millis};
-use super::{Scope, habits};
+use super::report::{Finding, Grade, Topic, millis, whole_millis};
+use super::{Scope, forks, habits};
 use crate::commands::CLIENT_TIMEOUT;
 use crate::exit::Exit;
 
@@ -44,7 +40,7 @@ pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules, scope: Scop
     let failed = |error| {
         vec![
             Grade::Failed
-                .of("beacon node", error, REACH_IT)
+                .of(Topic::BeaconNode.name(), error, REACH_IT)
                 .failed_because(unavailable_reason)
                 .with_exit(exit),
         ]
@@ -79,7 +75,7 @@ fn unavailable_reason(detail: &str) -> Reason {
 /// `are_enough`: the other beacon nodes cover the duties.
 fn unready_finding(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> Finding {
     let found = Grade::Failed.of(
-        "beacon node",
+        Topic::BeaconNode.name(),
         format!("{name}: {why}"),
         if is_optimistic { OPTIMISTIC } else { REACH_IT },
     );
@@ -117,7 +113,7 @@ async fn check_one(
     }
     if scope == Scope::Start {
         let detail = format!("{name} {} is ready", status.version.unwrap_or_default());
-        return Ok(TestResult::Serves(vec![Grade::Ok.of("beacon node", detail, "")]));
+        return Ok(TestResult::Serves(vec![Grade::Ok.of(Topic::BeaconNode.name(), detail, "")]));
     }
     let event = timeout(
         Duration::from_millis(rules.slot_millis().saturating_mul(EVENT_SLOTS)),
@@ -145,7 +141,7 @@ async fn check_one(
     let version = status.version.unwrap_or_default();
     let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
-            "beacon node",
+            Topic::BeaconNode.name(),
             format!("{name}: {version}, synced to slot {head}"),
             OPTIMISTIC,
         ).failed_because(offline),
@@ -231,7 +227,7 @@ async fn check_together(
 ) -> anyhow::Result<Vec<Finding>> {
     let nodes = connect(&beacon_settings(config, rules), rules).await?;
     if scope == Scope::Start {
-        return Ok(fork_findings(&nodes));
+        return Ok(forks::unsupported(&nodes));
     }
     if nodes.status().head_slot().is_none() {
         return Ok(["forks", "clock"]
@@ -242,14 +238,8 @@ async fn check_together(
     let _events = nodes.subscribe();
     sleep(CLOCK_SAMPLING).await;
     nodes.complete_clocks().await;
-    let mut findings = fork_findings(&nodes);
-    if findings.is_empty() {
-        findings.push(check_expected_fork(&nodes, rules).await?);
-    }
+    let mut findings = Box::pin(forks::check(&nodes, config, rules)).await?;
     let status = nodes.status();
-    if lacks_builders(&config.proposals) {
-        findings.extend(check_unlisted_relays(&nodes).await?);
-    }
     findings.extend(status.nodes.iter().filter_map(|node| {
         let detail = format!("{}: {}", node.name, node.date_problem()?);
         let found = Grade::Warning.of(
@@ -264,51 +254,6 @@ async fn check_together(
         rules.slot_millis(),
     ));
     Ok(findings)
-}
-
-/// Reports unsupported forks; each fails from a day before it.
-fn fork_findings(nodes: &BeaconNodes) -> Vec<Finding> {
-    let finding = |notice: beacon::ForkNotice| {
-        Grade::Warning
-            .max(Grade::Failed.when(notice.is_urgent()))
-            .of("forks", &notice, "upgrade the named software before that date")
-            .because(fork_reason(&notice))
-    };
-    nodes.fork_notices().into_iter().map(finding).collect()
-}
-
-/// Supporting every scheduled fork is not enough if the beacon nodes lack one that is expected.
-async fn check_expected_fork(nodes: &BeaconNodes, rules: &NetworkRules) -> anyhow::Result<Finding> {
-    if let Some(fork) = UnscheduledFork::of(rules.glamsterdam, &*nodes.chain().await?)
-        && !fork.is_finalized_past(nodes).await
-    {
-        let advice = "see FORKS.md, \"Before Gloas\"";
-        let grade = Grade::Warning.max(Grade::Failed.when(!fork.is_ahead()));
-        return Ok(grade.of("forks", fork, advice).because(fork.reason()));
-    }
-    Ok(Grade::Ok.of("forks", "this version supports every scheduled fork", ""))
-}
-
-/// Whether Gloas costs an operator without `proposals.builders` its relays. Most beacon nodes show a relay
-/// only to real registrations, so one that may be there is a warning too.
-async fn check_unlisted_relays(nodes: &BeaconNodes) -> anyhow::Result<Option<Finding>> {
-    const ADVICE: &str = "list your relays in proposals.builders: see MEV.md, \"From Gloas on\"";
-    let now = unix_seconds();
-    let Some(start) = near_gloas(&*nodes.chain().await?, now) else { return Ok(None) };
-    if start <= now {
-        let detail = "none is listed, so bids come from the gossip network only";
-        return Ok(Some(Grade::Skipped.of("builders", detail, ADVICE)));
-    }
-    nodes.check_relays().await;
-    let relays: Vec<_> = nodes.status().nodes.into_iter().map(|node| node.relay).collect();
-    let detail = if relays.contains(&RelayState::Working) {
-        "none is listed, and Gloas is less than a week away: from then on the beacon nodes' relay is not asked"
-    } else if relays.iter().any(|relay| *relay != RelayState::None) {
-        "none is listed, and Gloas is less than a week away: if a beacon node has a relay, it is not asked from then on"
-    } else {
-        return Ok(None);
-    };
-    Ok(Some(Grade::Warning.of("builders", detail, ADVICE).because(Reason::BuildersMissing)))
 }
 
 fn clock_finding(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
@@ -343,6 +288,7 @@ mod tests {
             unready_finding(Unready { name: "a".into(), why: "b".into(), is_optimistic }, are_enough)
                 .code
                 .unwrap()
+                .to_string()
         };
         assert_eq!([code(false, false), code(false, true)], ["beacon_unavailable", "spare_beacon_node_down"]);
         assert_eq!([code(true, false), code(true, true)], ["beacon_optimistic", "beacon_node_optimistic"]);

@@ -2,8 +2,9 @@
 
 pub(super) mod beacon_node;
 mod committees;
-pub(super) mod diagnosis;
+pub(crate) mod diagnosis;
 pub(super) mod execution;
+mod forks;
 pub(super) mod gas_limit;
 mod habits;
 pub(super) mod machine;
@@ -33,7 +34,7 @@ use futures::future::join_all;
 use health::Role;
 
 use self::diagnosis::Diagnosis;
-use self::report::{Finding, Grade};
+use self::report::{Finding, Grade, Topic};
 use crate::commands::node_args::{default_config, load_config};
 use crate::exit::{Exit, reported};
 use crate::ledger::endpoint::is_about_access;
@@ -167,10 +168,14 @@ pub(super) async fn examine(config: &NodeConfig, scope: Scope, out: Output) -> a
         checks.push(gas_limit::check(config, &urls, &rules).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
         checks.push(match (running_as, outlook.registration) {
-            (Some(id), _) => Grade::Ok.of("registration", format!("operator {id}"), ""),
+            (Some(id), _) => Grade::Ok.of(Topic::Registration.name(), format!("operator {id}"), ""),
             (None, Some(found)) => found,
             (None, None) => registration::look_up(config, &rules, key, None, out).await.finding(),
         });
+    }
+    // A running node has this among its causes.
+    if is_everything && status.is_none() {
+        checks.push(Box::pin(forks::check_up_to_date(config, &rules)).await);
     }
     checks.extend(outlook.findings);
     checks.extend(traces::check(&config.traces).await);
@@ -217,14 +222,15 @@ fn findings_beside_node(config: &NodeConfig) -> Vec<Finding> {
 fn findings_without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> Vec<Finding> {
     let address = SocketAddr::new(config.api.listen, config.api.port);
     let silent = Grade::Failed.of(
-        "node",
+        Topic::Node.name(),
         format!("the node is running, but no API for this operator answers at {address}"),
         "restart the node if [api] or the key has changed since it started; otherwise it may be starved of CPU: see \
          `processor` above, and the node's log",
     );
     let skipped =
         |what| Grade::Skipped.of(what, "requires the node's API", "run this again when the API answers");
-    let denied = |why| Grade::Failed.of("node", why, "restart the node if [api] or its token has changed");
+    let denied =
+        |why| Grade::Failed.of(Topic::Node.name(), why, "restart the node if [api] or its token has changed");
     std::iter::once(denial.map_or(silent, denied)).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 

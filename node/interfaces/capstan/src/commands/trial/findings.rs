@@ -4,6 +4,7 @@
 use common::words::plural;
 use daemon::config::NodeConfig;
 use daemon::trial::{Order, Seen, Start, Trip};
+use health::Code;
 use journal::DutyRole;
 use operator::dry_run::{BeaconQuery, DryRunResults, Outcome, ResponseStats};
 use types::NetworkRules;
@@ -24,6 +25,7 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
     let failure =
         seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "fix the reported problem"));
     let mut findings: Vec<_> = failure.collect();
+    findings.extend(out_of_date(seen));
     findings.push(validators(seen));
     findings.extend(check_startup(seen.start.as_ref(), config));
     // Without validators the node is on no subnet, so no peer dials it.
@@ -58,6 +60,15 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
         REPORT_IT,
     ));
     findings
+}
+
+/// The node only notes this, but nobody should switch to a version that is out of date.
+fn out_of_date(seen: &Seen) -> Option<Finding> {
+    let code = Code::OutOfDate;
+    let at_end = seen.status.causes.iter().find(|cause| cause.code == code).map(|cause| &cause.sentence);
+    let sentence =
+        at_end.or_else(|| seen.trips.iter().find(|trip| trip.code == code).map(|trip| &trip.message))?;
+    Some(Grade::Failed.of("up to date", sentence, code.remedy()).with_code(code))
 }
 
 /// Ok if none is wrong, a warning for a few, else failed.
@@ -203,7 +214,7 @@ fn guards(trips: &[Trip], unready_slots: u64, slots: u64) -> Vec<Finding> {
         } else {
             Grade::Warning.of("note", detail, "this would not have affected readiness")
         };
-        Finding { code: Some(trip.code.to_owned()), ..found }.explained_by(trip.explained_by)
+        Finding { code: Some(trip.code.clone()), ..found }.explained_by(trip.explained_by.as_ref())
     };
     let together = match trips.iter().filter(|trip| trip.is_obstacle).count() {
         0 => Some(Grade::Ok.of("guard", "no guard would have tripped", "")),
@@ -213,7 +224,7 @@ fn guards(trips: &[Trip], unready_slots: u64, slots: u64) -> Vec<Finding> {
             Some(grade(unready_slots).of("guard", detail, advice))
         }
     };
-    trips.iter().map(finding).chain(together).collect()
+    trips.iter().filter(|trip| trip.code != Code::OutOfDate).map(finding).chain(together).collect()
 }
 
 fn messages(seen: &Seen) -> Finding {
@@ -235,7 +246,7 @@ fn messages(seen: &Seen) -> Finding {
 }
 
 fn peers(seen: &Seen) -> Finding {
-    let meshed = || seen.peers.iter().filter(|peer| peer.state == "connected" && !peer.mesh.is_empty());
+    let meshed = || seen.peers.iter().filter(|peer| peer.is_connected() && !peer.mesh.is_empty());
     Grade::at_least(meshed().count(), 3, 1).of("committee peers", summarise_versions(meshed()), OPEN_PORTS)
 }
 
@@ -304,7 +315,14 @@ mod tests {
     }
 
     fn trip(code: &'static str, is_obstacle: bool, slots: u64) -> Trip {
-        Trip { code, explained_by: None, message: String::new(), is_obstacle, first_slot: 0, slots }
+        Trip {
+            code: code.into(),
+            explained_by: None,
+            message: String::new(),
+            is_obstacle,
+            first_slot: 0,
+            slots,
+        }
     }
 
     #[test]

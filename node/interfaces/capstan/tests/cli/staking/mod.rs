@@ -9,11 +9,16 @@ mod calls;
 mod checkpoints;
 mod clients;
 mod double_vote;
+mod errors;
 mod fate;
 mod from_checkpoint;
 mod gaps;
+mod generated_clients;
 mod model;
 mod moving;
+mod naming;
+mod operators;
+mod outdated;
 mod pools;
 mod ready;
 mod released;
@@ -133,7 +138,7 @@ impl Chain {
     }
 
     fn run(&self, words: &str) -> Ended {
-        let run = || Ended::of(self.command(words).output().unwrap());
+        let run = || Ended::run(&mut self.command(words));
         let has_answers = |ended: &Ended| !ended.stdout.contains("the beacon node cannot be used");
         std::iter::repeat_with(run).take(self.reruns).find(has_answers).unwrap_or_else(run)
     }

@@ -92,6 +92,7 @@ async fn describe(stage: &Stage, out: &mut impl Write) -> Result<usize> {
     let count = clusters["clusters"].as_array().map_or(0, Vec::len);
     ensure!(count >= COMMITTEES * 19 / 20, "operator 1 knows only {count} clusters");
     ensure!(states["share_unusable"].as_u64() > Some(0), "every share decrypts");
+    ensure!(!status["causes"].to_string().contains("out_of_date"), "strangers have made it seem out of date");
     ensure!(states["removed"].as_u64() > Some(0), "nobody was removed");
     Ok(obstacles.len())
 }

@@ -1,0 +1,167 @@
+//! Looks for signs that SSV has changed since this version. The contract would charge for a registration
+//! that nodes no longer take, so none is made then (decision 0175).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy_primitives::Address;
+use api_client::{GWEI_PER_ETHER, MIN_ETHER};
+use contracts_abi::{RegistryEvent, is_known_topic, is_known_version, topic};
+use execution::{ContractLog, Query};
+use health::Outdated;
+use keyshares::unreadable::{self, RECENT_BLOCKS, Recent, Unreadable};
+use keyshares::{Registration, nonce};
+use types::PublicKeyBytes;
+use types::rules::ShareLayout;
+
+use super::beacon::{Beacon, BeaconFailure};
+use super::error::ChainError;
+use super::eth::event;
+use super::registry::{Proof, Registry};
+
+/// What the last week's logs show.
+#[derive(Default)]
+struct RecentLogs {
+    /// Each registration, and whether it has proofs. `None` if it has neither known length.
+    registrations: Vec<(Address, u64, Option<bool>)>,
+    unknown: Option<Outdated>,
+}
+
+impl RecentLogs {
+    fn add(&mut self, log: &ContractLog) {
+        let block = log.block.number;
+        if let Some(topic) = log.topics.first().copied().filter(|topic| !is_known_topic(topic)) {
+            self.unknown = Some(Outdated::UnknownEvent { topic, block });
+        } else if let Some(RegistryEvent::ValidatorAdded { owner, operator_ids, shares, .. }) = event(log) {
+            let blob = keyshares::ShareBlob::split(&shares, operator_ids.len());
+            self.registrations.push((owner, block, blob.map(|blob| blob.has_proofs())));
+        }
+    }
+}
+
+/// A key that an owner has registered, with what may prove that it holds the key.
+struct Claimed {
+    key: PublicKeyBytes,
+    nonce: u64,
+    shares: Vec<u8>,
+}
+
+impl Claimed {
+    fn is_proven_by(&self, owner: Address) -> bool {
+        let Self { key, nonce, shares } = self;
+        let layout = ShareLayout::Plain;
+        Registration { owner, nonce: *nonce, operator_ids: &[], public_key: &key.0, shares, layout }
+            .proves_key()
+    }
+}
+
+/// The sign that a contract's version is, if any.
+#[must_use]
+pub fn of_version(version: &str) -> Option<Outdated> {
+    (!is_known_version(version)).then(|| Outdated::ContractVersion { version: version.to_owned() })
+}
+
+/// The sign that these registrations are.
+#[must_use]
+pub const fn of_registrations(Unreadable { count, owners, since_block }: Unreadable) -> Outdated {
+    Outdated::Registrations { count, owners, since_block }
+}
+
+/// Those of the keys that have a whole stake on the beacon chain.
+///
+/// # Errors
+/// [`BeaconFailure`]
+pub async fn with_stake(
+    beacon: &Beacon,
+    keys: &[PublicKeyBytes],
+) -> Result<BTreeSet<PublicKeyBytes>, BeaconFailure> {
+    let is_whole = |stake: &api_client::Stake| {
+        stake.validator.as_ref().is_some_and(|held| held.effective_balance >= MIN_ETHER * GWEI_PER_ETHER)
+    };
+    Ok(beacon.held_stakes(keys).await?.into_iter().filter(is_whole).map(|stake| stake.public_key).collect())
+}
+
+impl Registry {
+    /// Fails if the contract or other owners' registrations show that this version is out of date.
+    ///
+    /// # Errors
+    /// [`ChainError::OutOfDate`], or why it cannot be told.
+    pub async fn must_be_up_to_date(&self) -> Result<(), ChainError> {
+        let logs = Box::pin(self.recent_logs()).await?;
+        let mut signs = self.signs_of_contract(&logs).await?;
+        if signs.is_empty() {
+            signs.extend(Box::pin(self.unreadable_registrations(&logs)).await?.map(of_registrations));
+        }
+        if signs.is_empty() { Ok(()) } else { Err(ChainError::OutOfDate(signs)) }
+    }
+
+    /// The same for a call that has no shares, and so depends on the contract alone.
+    ///
+    /// # Errors
+    /// As [`Self::must_be_up_to_date`].
+    pub async fn must_know_contract(&self) -> Result<(), ChainError> {
+        let signs = self.signs_of_contract(&Box::pin(self.recent_logs()).await?).await?;
+        if signs.is_empty() { Ok(()) } else { Err(ChainError::OutOfDate(signs)) }
+    }
+
+    /// The version is read again, since a program may keep its connection for months.
+    async fn signs_of_contract(&self, logs: &RecentLogs) -> Result<Vec<Outdated>, ChainError> {
+        Ok(of_version(&self.present_version().await?).into_iter().chain(logs.unknown.clone()).collect())
+    }
+
+    async fn recent_logs(&self) -> Result<RecentLogs, ChainError> {
+        let latest = self.rpc.block_number().await?;
+        let coverage =
+            self.coverage(latest.saturating_sub(RECENT_BLOCKS).max(self.rules.deploy_block)).await?;
+        let mut recent = RecentLogs::default();
+        let take = |_, logs: Vec<ContractLog>| logs.iter().for_each(|log| recent.add(log));
+        self.each_log(&coverage, &Query::all(self.address), latest, take).await?;
+        Ok(recent)
+    }
+
+    async fn unreadable_registrations(&self, logs: &RecentLogs) -> Result<Option<Unreadable>, ChainError> {
+        let with_proofs = logs.registrations.iter().filter(|(.., has_proofs)| *has_proofs == Some(true));
+        let layouts = self.layouts_of(with_proofs.map(|(_, block, _)| *block).collect()).await?;
+        let judged = |&(owner, block, has_proofs): &(Address, u64, Option<bool>)| {
+            let is_early = has_proofs == Some(true) && layouts.of(block) == ShareLayout::Plain;
+            Recent { owner, block, is_readable: has_proofs.is_some() && !is_early }
+        };
+        let recent: Vec<_> = logs.registrations.iter().map(judged).collect();
+        let suspects = unreadable::suspects(&recent);
+        if suspects.is_empty() {
+            return Ok(None);
+        }
+        let claimed = self.claimed_keys(&suspects).await?;
+        let keys: BTreeSet<_> = claimed.iter().map(|(_, one)| one.key).collect();
+        let not_known = |why: String| ChainError::MaybeOutOfDate { why };
+        let beacon = self.usable_beacon().map_err(|why| not_known(why.to_string()))?;
+        let staked =
+            with_stake(beacon, &Vec::from_iter(keys)).await.map_err(|why| not_known(why.to_string()))?;
+        let proven =
+            claimed.iter().filter(|(owner, one)| staked.contains(&one.key) && one.is_proven_by(*owner));
+        Ok(unreadable::judge(&recent, proven.map(|(owner, one)| (one.key, *owner))))
+    }
+
+    /// A sample of the keys that these owners have ever registered.
+    async fn claimed_keys(&self, owners: &BTreeSet<Address>) -> Result<Vec<(Address, Claimed)>, ChainError> {
+        let mut by_owner = BTreeMap::<Address, (u64, Vec<Claimed>)>::new();
+        for owner in owners {
+            let before = self.read_checkpoint(*owner, &[]).await?;
+            let next_nonce = before.next_nonce(*owner);
+            let rows = before.registrations.into_iter();
+            let rows = rows.map(|row| Claimed { key: row.key, nonce: row.nonce.into(), shares: row.shares });
+            by_owner.insert(*owner, (next_nonce, rows.collect()));
+        }
+        let topics =
+            vec![Vec::from_iter(topic("ValidatorAdded")), owners.iter().map(Address::into_word).collect()];
+        for log in self.logs(&topics, Proof::None).await?.logs {
+            if let Some(RegistryEvent::ValidatorAdded { owner, public_key, shares, .. }) = event(&log)
+                && let Some((next_nonce, all)) = by_owner.get_mut(&owner)
+            {
+                let nonce = std::mem::replace(next_nonce, nonce::later(*next_nonce, 1));
+                all.extend(public_key.as_slice().try_into().map(|key| Claimed { key, nonce, shares }));
+            }
+        }
+        let sample = |(owner, (_, all))| unreadable::sample(all).map(move |one| (owner, one));
+        Ok(by_owner.into_iter().flat_map(sample).collect())
+    }
+}
