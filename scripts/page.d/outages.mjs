@@ -78,6 +78,8 @@ async function ongoing({ page, open }) {
   await demandText(page, "#failures", /listed as missing.*Missingoperators 109 \(Harbour #2\) and 110/s);
   await page.locator("#duties-chart a:has(rect.bad)").last().click();
   await demandText(page, "#view-outage", /0\.001000 ETH lost.*3 of 4 epochs are not fully known, so it may be more/s);
+  await page.locator("#view-slots").getByRole("link", { name: `Epoch ${NEWEST + 1}` }).click();
+  await demandText(page, "#view-outage", /Cost not knownuntil two epochs later.*It began earlier.*It went on later/s);
 }
 
 /** @type {Story} */

@@ -4,7 +4,7 @@ import { epochLength, epochOf, epochsIn, slotNow } from "./node.mjs";
 /** @import { Epoch, RewardedBlock } from "./types.d.ts" */
 
 /** Epochs after which the rewards of one are known. */
-const DELAY = 2;
+export const DELAY = 2;
 /** The newest epochs, which the node may still fetch, or fetch again after a reorg. */
 export const UNSETTLED = 10;
 /** Epochs of one answer at most. */

@@ -58,10 +58,10 @@ export const spread = (all, most) => (all.length <= most ? all : Array.from({ le
 /** @param {string[]} lines */
 export const capped = (lines) => (lines.length > LINES ? [...lines.slice(0, LINES), `and ${count(lines.length - LINES)} more`] : lines);
 
-/** @param {(Epoch | undefined)[]} epochs of the outage; none where the rewards are not read @returns {{ headline: string, summary: string, rows: [string, string[]][] }} */
+/** @param {(Epoch | undefined)[]} epochs of the outage; none where the rewards are not read @returns {{ headline: string, summary: string, own: string[], rows: [string, string[]][] }} */
 export function costWords(epochs) {
   const gwei = total(epochs.filter((one) => one !== undefined));
-  if (!gwei) return { headline: "Cost not known", summary: "", rows: [] };
+  if (!gwei) return { headline: "Cost not known", summary: "", own: [], rows: [] };
   const open = epochs.filter((one) => !one || !isKnown(one)).length;
   const doubt = open ? `; ${count(open)} of ${plural(epochs.length, "epoch")} ${open === 1 ? "is" : "are"} not fully known, so it may be more` : "";
   const charged = Object.entries(gwei.lost_by_operator).sort((a, b) => b[1] - a[1]);
@@ -69,8 +69,8 @@ export function costWords(epochs) {
   return {
     headline: `${eth(gwei.ideal - gwei.earned)} lost`,
     summary: `an estimate, against the ideal rewards${doubt}`,
+    own: unseen > 0 ? [`has no record of duties that were worth ${eth(unseen)}: it was probably down`] : [],
     rows: [
-      ["This node", unseen > 0 ? [`has no record of duties that were worth ${eth(unseen)}: it was probably down`] : []],
       ["Put down to", capped(charged.map(([operator, lost]) => `operator ${nameOf(operator)}: ${eth(lost)}`))],
       ["MEV and fees missed", gwei.missed.length ? [missedWords(gwei.missed)] : []],
     ],

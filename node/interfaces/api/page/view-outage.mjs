@@ -1,4 +1,5 @@
 // The lost duties of some epochs as one thing: when, what they cost, and who was missing.
+import { DELAY } from "./accounts.mjs";
 import { link, placeOfEpochs } from "./address.mjs";
 import { aside, card, factRows, make } from "./elements.mjs";
 import { epochLength, epochOf, lengthOf, slotNow, timeOf } from "./node.mjs";
@@ -53,11 +54,13 @@ export function outageCard(stretch, known, failures) {
   const read = lossy.filter((epoch) => known.slotsAt(epoch).length > 0).length;
   const lost = lostWords(slots);
   const cost = costWords(lossy.map(known.rewardsAt));
+  const isTooNew = lossy[0] > epochOf(slotNow()) - DELAY;
   const rows = factRows([
     ["When", [...times, ...(runs.length > LINES ? [`and ${count(runs.length - LINES)} more times`] : []), ...beyond(stretch, known)]],
+    ["This node", cost.own],
     ["Duties", lost ? [read < lossy.length ? `${lost}, in the ${count(read)} of ${count(lossy.length)} epochs that were read` : lost] : []],
     ...failures.rows(read < lossy.length ? Infinity : sum(slots).failed),
     ...cost.rows,
   ]);
-  return [card("view-outage", "What went wrong", { width: "whole", level: "bad" }, make("p", { class: "big" }, cost.headline), aside(cost.summary), make("dl", {}, ...rows))];
+  return [card("view-outage", "What went wrong", { width: "whole", level: "bad" }, make("p", { class: "big" }, cost.headline), aside(isTooNew ? "until two epochs later" : cost.summary), make("dl", {}, ...rows))];
 }

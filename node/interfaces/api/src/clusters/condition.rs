@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Cluster, LOW_RUNWAY_DAYS};
-use crate::committees::{Committee, Member};
+use crate::committees::{Committee, Member, SLOTS};
 
 /// An operator that takes part in fewer duties, in percent, is named.
 const RELIABLE_PERCENT: u64 = 90;
@@ -73,14 +73,21 @@ fn problems(cluster: &Cluster) -> Vec<String> {
             let remark = if committee.is_excused() { " (acknowledged)" } else { "" };
             found.push(format!("{}{remark}", committee.summary));
         }
-        found.extend(committee.unreliable(RELIABLE_PERCENT).into_iter().map(participation));
+        let unreliable = committee.unreliable(RELIABLE_PERCENT);
+        found.extend(unreliable.into_iter().map(|member| participation(committee, member)));
     }
     found
 }
 
-fn participation(Member { operator, took_part, duties, .. }: &Member) -> String {
+/// The figure outlasts an outage by its whole period, so it names that, and says if the outage is over.
+fn participation(committee: &Committee, member: &Member) -> String {
+    let Member { operator, took_part, duties, last_slot, .. } = member;
+    let newest = committee.operators.iter().filter_map(|one| one.last_slot).max();
+    // In the newest slot the others may just have been quicker.
+    let is_heard = last_slot.is_some_and(|slot| Some(slot.saturating_add(1)) >= newest);
+    let back = if is_heard && !committee.silent.contains(operator) { " is back: it" } else { "" };
     format!(
-        "operator {operator} took part in {took_part} of {duties} {}",
+        "operator {operator}{back} took part in {took_part} of {duties} {} in the last {SLOTS} slots",
         by_count(*duties, "duty", "duties")
     )
 }
@@ -128,11 +135,30 @@ mod tests {
                 Cluster { runway_days: Some(29), ..funded("needs_everyone", false) },
                 false,
                 NeedsAttention,
-                "29 days of runway; it is needs_everyone; operator 2 took part in 1 of 10 duties",
+                "29 days of runway; it is needs_everyone; operator 2 took part in 1 of 10 duties in the last 64 slots",
             ),
         ] {
             cluster.judge(is_idle);
             assert_eq!((cluster.condition, cluster.problems.join("; ").as_str()), (condition, words));
+        }
+    }
+
+    #[test]
+    fn an_operator_is_said_to_be_back_only_if_it_is_heard_like_the_others() {
+        for (last_slot, silent, is_back) in
+            [(100, vec![], true), (99, vec![], true), (95, vec![], false), (100, vec![2], false)]
+        {
+            let last_slot = Some(last_slot);
+            let member = Member { operator: 2, duties: 64, took_part: 41, last_slot, ..Member::default() };
+            let mut operators = vec![Member { last_slot: Some(100), ..Member::default() }; 3];
+            operators.push(member);
+            let committee = Committee { quorum: 3, silent, operators, ..Committee::default() };
+            let cluster = Cluster { committee: Some(committee), ..Cluster::default() };
+            let who = if is_back { "operator 2 is back: it" } else { "operator 2" };
+            assert_eq!(
+                problems(&cluster),
+                [format!("{who} took part in 41 of 64 duties in the last 64 slots")]
+            );
         }
     }
 
