@@ -1,8 +1,10 @@
-//! Delivers events to the configured subscribers: one worker each, in log order, from a stored cursor.
+//! Delivers events to the configured subscribers: one worker each, in log order, from a stored cursor. An
+//! event that a subscriber keeps failing on is set aside.
 
 mod addresses;
 mod letters;
 mod nats;
+pub(crate) mod set_aside;
 mod signature;
 mod webhook;
 mod worker;
@@ -23,6 +25,7 @@ use tokio::sync::{Notify, watch};
 pub use self::addresses::AddressPolicy;
 pub use self::letters::DeadLetter;
 pub use self::nats::{Nats, NatsLogin};
+use self::set_aside::SetAside;
 pub use self::signature::SigningKey;
 pub use self::webhook::{ContentType, Webhook};
 use self::worker::Worker;
@@ -78,6 +81,9 @@ enum Failure {
     /// The target is down; the event is retried.
     #[error("{0}")]
     Unavailable(String),
+    /// No answer came in time, or only a proxy's. The target is down, or this event brings it down.
+    #[error("{0}")]
+    Unanswered(String),
     /// The target is down and asked for this delay.
     #[error("{0}")]
     Postponed(String, Duration),
@@ -87,6 +93,15 @@ enum Failure {
     /// The target objects to this event.
     #[error("{0}")]
     Refused(String),
+}
+
+impl Failure {
+    const fn asked_pause(&self) -> Duration {
+        match self {
+            Self::Postponed(_, pause) | Self::Faulty(_, pause) => *pause,
+            Self::Unavailable(_) | Self::Unanswered(_) | Self::Refused(_) => Duration::ZERO,
+        }
+    }
 }
 
 /// A subscriber's delivery state.
@@ -100,6 +115,9 @@ struct Progress {
     acknowledged: u64,
     /// A checksum of that message's id.
     acknowledged_id: Option<u32>,
+    /// The highest sequence of an event that it has accepted. Earlier releases did not store it.
+    #[serde(default)]
+    newest_accepted: u64,
 }
 
 /// The event log and its subscribers.
@@ -118,13 +136,13 @@ pub struct SubscriberStatus {
     pub name: String,
     /// Events that it has accepted.
     pub delivered: u64,
-    /// Events after its cursor, before its filter.
+    /// Events after its cursor, before its filter, and events that are set aside to be tried again.
     pub backlog: u64,
     /// Events that it refused, and that can be sent again.
     pub dead_letters: u64,
     /// Events that expired before delivery, and dead letters that were evicted by newer ones.
     pub left_out: u64,
-    /// Why the last attempt failed; null if it did not.
+    /// Why the last attempt failed, or why an event is set aside; otherwise null.
     pub problem: Option<String>,
 }
 
@@ -140,6 +158,7 @@ struct Subscription {
 
 struct State {
     progress: Progress,
+    set_aside: usize,
     problem: Option<String>,
 }
 
@@ -156,10 +175,11 @@ impl Subscription {
             None => Progress { cursor: subscriber.first_cursor(log)?, ..Progress::default() },
         };
         transaction.put(JournalTable::Cursors, key, &progress)?;
+        let set_aside = SetAside::load(log, &subscriber.name)?;
         Ok(Self {
             name: subscriber.name.clone(),
             subscriber: watch::Sender::default(),
-            state: Mutex::new(State { progress, problem: None }),
+            state: Mutex::new(State { progress, set_aside: set_aside.0.len(), problem: set_aside.problem() }),
             resend: Notify::new(),
         })
     }
@@ -269,12 +289,13 @@ impl Deliveries {
     pub fn status(&self) -> EventsStatus {
         let log = self.log.status();
         let status = |subscription: &Arc<Subscription>| {
-            let State { progress, problem } = &*subscription.state.lock();
+            let State { progress, set_aside, problem } = &*subscription.state.lock();
             let Progress { cursor, delivered, left_out, dead_letters, .. } = *progress;
+            let unread = log.written.saturating_sub(cursor.sequence.max(log.expired));
             SubscriberStatus {
                 name: subscription.name.clone(),
                 delivered,
-                backlog: log.written.saturating_sub(cursor.sequence.max(log.expired)),
+                backlog: unread.saturating_add(u64::try_from(*set_aside).unwrap_or(u64::MAX)),
                 dead_letters,
                 left_out: left_out.saturating_add(log.expired.saturating_sub(cursor.sequence)),
                 problem: problem.clone(),

@@ -5,7 +5,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
 
-use super::{Deliveries, Progress};
+use super::{Deliveries, Progress, set_aside};
 use crate::event::Stored;
 use crate::{Event, EventLog, EventsError};
 
@@ -59,6 +59,8 @@ impl DeadLetter {
                 progress.left_out = progress.left_out.saturating_add(1);
             }
             transaction.put(JournalTable::Letters, &self.key(), self)?;
+            let sequence = self.event.cursor.sequence;
+            transaction.remove(JournalTable::Cursors, &set_aside::key(&self.subscriber, sequence));
             transaction.put(JournalTable::Cursors, self.subscriber.as_bytes(), &progress)?;
             Ok(progress)
         })

@@ -115,9 +115,8 @@ impl Webhook {
         match self.pool.send(request).await {
             Ok(answer) if answer.status().is_success() => Ok(()),
             Ok(answer) => Err(self.failure(answer).await),
-            Err(error) if error.is_connect() || error.is_timeout() => {
-                Err(Failure::Unavailable(http::cause(&error)))
-            }
+            Err(error) if error.is_connect() => Err(Failure::Unavailable(http::cause(&error))),
+            Err(error) if error.is_timeout() => Err(Failure::Unanswered(http::cause(&error))),
             Err(error) => Err(Failure::Faulty(http::cause(&error), Duration::ZERO)),
         }
     }
@@ -138,7 +137,8 @@ impl Webhook {
                 GONE_WAIT,
             ),
             (408 | 429 | 502..=504, Some(wait)) => Failure::Postponed(pausing(wait), wait),
-            (408 | 429 | 502..=504, None) => Failure::Unavailable(said),
+            (429, None) => Failure::Unavailable(said),
+            (408 | 502..=504, None) => Failure::Unanswered(said),
             (_, Some(wait)) => Failure::Faulty(pausing(wait), wait),
             (_, None) => Failure::Faulty(said, Duration::ZERO),
         }

@@ -5,6 +5,7 @@ mod nats;
 mod outlook;
 mod reading;
 mod schemas;
+mod set_aside;
 mod sources;
 mod webhooks;
 

@@ -13,7 +13,7 @@ use crate::delivery::{AddressPolicy, ContentType, SigningKey, Webhook};
 /// In place of a status: it never answers.
 const HANGS: u16 = 0;
 
-fn key() -> SigningKey {
+pub(super) fn key() -> SigningKey {
     SigningKey::parse(&"abcd".repeat(8)).unwrap()
 }
 
@@ -213,9 +213,8 @@ async fn bad_targets_hold_up_nobody_and_lose_nothing() {
     })
     .await;
     assert_eq!(lying.take(), [1, 0, 2].map(|at| ids[at].clone()));
-    let mut received = down.take();
-    received.dedup();
-    assert_eq!(received, journal.ids());
+    let received = down.take();
+    assert!(received.ends_with(&journal.ids()), "{received:?}");
     assert_eq!(
         (deliveries.dead_letters(None).unwrap(), deliveries.status().subscribers[1].backlog),
         (vec![], 4)
