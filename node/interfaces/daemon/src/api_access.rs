@@ -51,7 +51,7 @@ fn read_token(file: &Path) -> anyhow::Result<Token> {
 
 /// Whether the whole token is a placeholder like `${NAME}` or `<NAME>`. A random token may contain any of
 /// these characters.
-fn is_placeholder(token: &str) -> bool {
+pub(crate) fn is_placeholder(token: &str) -> bool {
     let is_name = |name: &str| {
         name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
     };

@@ -5,7 +5,7 @@ use std::path::Path;
 use types::{NetworkRules, RulesError};
 
 use crate::Unusable;
-use crate::{parse_errors, redact, text};
+use crate::{redact, text};
 
 /// Max bytes of a network file.
 const MAX_NETWORK_FILE: u64 = 1024 * 1024;
@@ -45,7 +45,7 @@ pub fn from_file(path: &Path) -> Result<NetworkRules, Unusable> {
     NetworkRules::from_toml(&text).map_err(|error| {
         let shown = path.display();
         if let RulesError::File(why) = &error {
-            let why = parse_errors::toml(&text, &redact::toml_error(why));
+            let why = redact::toml_error(why).replace('\n', ": ");
             return Unusable(format!("network file {shown} cannot be read: {why}"));
         }
         Unusable(format!("network file {shown}: {error}"))

@@ -1,6 +1,9 @@
 //! Explains why a file cannot be parsed, and what to do. Nothing of a JSON file is quoted: it may hold a
 //! secret.
 
+use std::num::IntErrorKind;
+use std::ops::Range;
+
 /// Length limit of a parser's error message.
 const MAX_MESSAGE: usize = 200;
 /// Advice for a wrong or damaged file.
@@ -16,34 +19,27 @@ pub fn json(error: &serde_json::Error) -> String {
     format!("{lead}{}; {ADVICE}", without_content(&error.to_string()))
 }
 
-/// Explains a TOML error: the parser's message with the position, on one line.
+/// Explains a TOML error in `text` by the parser's `span` and `message`. The parser's own report quotes the
+/// line, which may hold a secret.
 #[must_use]
-pub fn toml(text: &str, error: &str) -> String {
-    let number = error
-        .split_once("at line ")
-        .and_then(|(_, rest)| rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok());
-    let error = error.trim_end().replace('\n', ": ");
-    match find_long_number(text, number) {
-        Some(why) => format!("{why}; {error}"),
-        None => error,
-    }
+pub fn toml(text: &str, span: Option<Range<usize>>, message: &str) -> String {
+    let message = without_content(message.trim_end()).replace('\n', ": ");
+    let Some(span) = span else { return format!("TOML parse error: {message}") };
+    let before = text.get(..span.start).unwrap_or_default();
+    let line = before.split('\n').count();
+    let column = before.rsplit('\n').next().unwrap_or_default().chars().count().saturating_add(1);
+    let why = if text.get(span).is_some_and(is_long_number) {
+        "the value is too long for a TOML number: put it in quotes"
+    } else {
+        &message
+    };
+    format!("TOML parse error at line {line}, column {column}: {why}")
 }
 
-/// Finds an unquoted address, digest or 2^64-1, for which the `config` crate gives no position: then `line`
-/// is `None`.
-fn find_long_number(text: &str, line: Option<usize>) -> Option<String> {
-    let is_too_long = |word: &str| {
-        let (digits, base) = word.strip_prefix("0x").map_or((word, 10), |digits| (digits, 16));
-        digits.len() > 15
-            && digits.chars().all(|digit| digit.is_digit(base))
-            && i64::from_str_radix(digits, base).is_err()
-    };
-    let (number, _) = (1..).zip(text.lines()).find(|(number, text)| {
-        let mut words =
-            text.split('#').next().unwrap_or_default().split([' ', '\t', '=', ',', '[', ']', '}']);
-        line.is_none_or(|line| line == *number) && words.any(is_too_long)
-    })?;
-    Some(format!("line {number} has a value that is too long for a TOML number: put it in quotes"))
+/// Whether a value is an address, a digest or 2^64-1 without quotes.
+fn is_long_number(value: &str) -> bool {
+    let (digits, base) = value.strip_prefix("0x").map_or((value, 10), |digits| (digits, 16));
+    i64::from_str_radix(digits, base).is_err_and(|error| *error.kind() == IntErrorKind::PosOverflow)
 }
 
 /// Removes quoted file content from a parser's error message.
@@ -92,8 +88,11 @@ mod tests {
     #[test]
     fn an_address_without_quotes_is_named_by_its_line() {
         for value in ["0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed", "18446744073709551615"] {
-            let why = toml(&format!("a = '{value}' # {value}\nb = [{value}]"), "number too large");
-            assert!(why.starts_with("line 2") && why.contains("in quotes"), "{why}");
+            let text = format!("a = '{value}'\nb = [{value}]");
+            let start = text.rfind(value).unwrap();
+            let why = toml(&text, Some(start..start + value.len()), &format!("{value} is too large"));
+            assert!(why.contains("line 2, column 6") && why.contains("in quotes"), "{why}");
+            assert!(!why.contains(value), "{why}");
         }
     }
 }

@@ -9,7 +9,7 @@ use url::Url;
 use zeroize::Zeroizing;
 
 const AT_AFTER_HOST: &str = "an address has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
-const CUT_LOGIN: &str = "a separator seems to stand in a login: percent-encode , ; and spaces in it, and begin each address with its scheme";
+const CUT_LOGIN: &str = "a login in a list has no scheme before it: begin each address with its scheme, and percent-encode , ; and spaces in a password";
 
 /// Gives a bare `host:port` the scheme `http://`.
 #[must_use]
@@ -27,9 +27,10 @@ fn has_at_after_host(text: &str) -> bool {
         .is_some_and(|(host, path)| host.contains(':') && path.contains('@'))
 }
 
-/// Whether a later piece of a list may be the rest of a login, as `ab@host` is in `me:12,ab@host`.
-fn is_rest_of_login(piece: &str) -> bool {
-    piece.split_once('@').is_some_and(|(login, _)| !login.contains(':'))
+/// Whether a piece has a login, and no scheme before it. Later in a list, that may be the rest of a password,
+/// as `ab:cd@host` is in `me:12,ab:cd@host`.
+fn has_bare_login(piece: &str) -> bool {
+    piece.split_once('@').is_some_and(|(login, _)| !login.contains("://"))
 }
 
 /// Percent-decodes `text`. `None` if the result is not UTF-8, which means that each `%` is literal.
@@ -56,7 +57,7 @@ pub fn split(text: &str) -> Result<Vec<&str>, &'static str> {
     let pieces: Vec<_> = text.split(is_separator).filter(|url| !url.is_empty()).collect();
     if pieces.iter().copied().any(has_at_after_host) {
         Err(AT_AFTER_HOST)
-    } else if pieces.iter().copied().skip(1).any(is_rest_of_login) {
+    } else if pieces.iter().copied().skip(1).any(has_bare_login) {
         Err(CUT_LOGIN)
     } else {
         Ok(pieces)
@@ -100,7 +101,7 @@ mod tests {
     #[test]
     fn a_list_is_split_at_every_separator() {
         for separator in [";", "; ", ",", " ", ";;", "\r\n"] {
-            for list in [["https://a/key", "ws://b"], ["a:1", "u:p@b:2"], ["http://a", "http://me:word@b"]] {
+            for list in [["https://a/key", "ws://b"], ["u:p@a:1", "b:2"], ["http://a", "http://me:word@b"]] {
                 let text = format!("{}{separator}", list.join(separator));
                 assert_eq!(split(&text).unwrap(), list);
                 assert_eq!(split_if_list(&text), list);
@@ -131,7 +132,9 @@ mod tests {
 
     #[test]
     fn a_password_that_is_not_encoded_is_refused_with_the_remedy_and_hidden_whole() {
-        for password in ["a/b", "/a", "a?b", "12#b", "a\\b", "p@ss/b", "a;b,c", "a b", "12,b", "a@b;c"] {
+        for password in
+            ["a/b", "/a", "a?b", "12#b", "a\\b", "p@ss/b", "a;b,c", "a b", "12,b", "12,ab:cd", "a@b;c"]
+        {
             let text = format!("http://me:{password}@node:1");
             assert!(only(&text).unwrap_err().contains("percent-encode"), "{password}");
             assert_eq!(split_if_list(&text), [text.as_str()]);

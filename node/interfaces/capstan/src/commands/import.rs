@@ -1,4 +1,6 @@
-//! `capstan import ssv`: a configuration and key files from those of the Go node.
+//! `capstan import`: a configuration and key files from those of the Go node or of Anchor.
+
+mod old_files;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,27 +11,27 @@ use clap::{Args, Subcommand};
 use common::files;
 use common::hex_key;
 use common::networks;
-use common::text;
 use crypto::keystore::OperatorKeyFile;
 use crypto::rsa::OperatorPrivateKey;
-use daemon::config::go_node::{self, GoSettings, set};
+use daemon::config::go_node::set;
 use daemon::config::{Layers, load};
 use daemon::keys::operator_key;
+use schemars::JsonSchema;
 use serde::Serialize;
-use toml::Table;
 use zeroize::Zeroizing;
 
+use self::old_files::{Found, NamedFile};
 use super::new_key_file::{self, KEY, PASSWORD};
 use crate::exit::usage;
 use crate::output::Output;
-
-const MAX_FILE: u64 = 64 * 1024;
 
 /// `capstan import ...`
 #[derive(Debug, Subcommand)]
 pub enum ImportCommand {
     /// Convert the configuration of the Go node `ssv`
     Ssv(SsvArgs),
+    /// Convert the flags and builders of Anchor
+    Anchor(AnchorArgs),
 }
 
 /// `capstan import ssv`
@@ -40,6 +42,8 @@ settings that have no counterpart. An unencrypted key is encrypted, with a new p
 is given. Nothing is overwritten, and the Go node's files stay as they are. Stop the Go node
 permanently before you start Capstan.
 
+It also reads the file of SHARE_CONFIG, and in eth-docker both .env and ssv-config/config.yaml.
+
 Examples:
   capstan import ssv config.yaml
   capstan import ssv ssv.env --out /etc/capstan/capstan.toml --data-dir /var/lib/capstan")]
@@ -47,51 +51,79 @@ pub struct SsvArgs {
     /// The Go node's config.yaml, or its environment file
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
+    /// What to write, and what the file does not say
+    #[command(flatten)]
+    pub new: NewNodeArgs,
+}
+
+/// `capstan import anchor`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Writes the configuration from Anchor's flags and its builder_definitions.yml, copies the operator
+key and its password beside it, and lists the flags that have no counterpart. An unencrypted key is
+encrypted, with a new password unless one is given. Nothing is overwritten, and Anchor's files stay
+as they are. Stop Anchor permanently before you start Capstan.
+
+Examples:
+  capstan import anchor /etc/systemd/system/anchor.service --anchor-dir /var/lib/anchor
+  capstan import anchor /proc/$(pidof anchor)/cmdline --out /etc/capstan/capstan.toml")]
+pub struct AnchorArgs {
+    /// A file with Anchor's command line: a unit, a script, /proc/PID/cmdline, or eth-docker's .env
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// Anchor's data directory [default: that of its flags]
+    #[arg(long, value_name = "DIR")]
+    pub anchor_dir: Option<PathBuf>,
+    /// What to write, and what the file does not say
+    #[command(flatten)]
+    pub new: NewNodeArgs,
+}
+
+/// The flags that all imports have.
+#[derive(Debug, Args)]
+pub struct NewNodeArgs {
     /// The configuration to write
     #[arg(long, value_name = "FILE", default_value = "capstan.toml")]
     pub out: PathBuf,
     /// Directory for the databases and the network key [default: beside the configuration]
     #[arg(long, value_name = "DIR", value_parser = super::node_args::data_dir_parser())]
     pub data_dir: Option<PathBuf>,
-    /// The network, if the Go node uses a custom one
+    /// The network, if the old node uses a custom one
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
-    /// The operator key file, if it is not where the Go node's configuration says
+    /// The operator key file, if it is not where the old node's configuration says
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// The key's password file, if it is not where the Go node's configuration says
+    /// The key's password file, if it is not where the old node's configuration says
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
 }
 
-#[derive(Serialize)]
-struct Imported<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Imported<'a> {
     written: Vec<&'a PathBuf>,
     /// Names only: values may be secrets.
-    not_taken_over: BTreeMap<&'a str, &'static str>,
+    not_taken_over: &'a BTreeMap<String, &'static str>,
     /// Whether the configuration has a port for metrics.
     metrics_port: bool,
+    #[serde(skip)]
+    is_anchor: bool,
 }
 
 /// Runs the command.
 ///
 /// # Errors
-/// The Go node's files are unusable, or an output file exists with other content. Nothing is written then.
-pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> {
-    let shown = args.file.display();
-    let text =
-        text::read(&args.file, MAX_FILE).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
-    let mut go = GoSettings::parse(&text).map_err(|error| usage(format!("cannot read {shown}: {error}")))?;
-    let config = go_node::settings(&mut go)?;
-    go.warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
-    if !config.contains_key("beacon") {
-        let (path, variable) = go_node::BEACON;
-        return Err(usage(format!(
-            "{shown} has neither {path} nor {variable}: pass the Go node's config.yaml or its environment file. If the Go node \
-             gets its settings from a compose file, a unit or a config map, copy them into a separate file"
-        )));
-    }
-    let mut plan = Plan { args, go, config, files: Vec::new(), plain_original: None };
+/// The old node's files are unusable, or an output file exists with other content. Nothing is written then.
+pub fn run(command: &ImportCommand, out: Output) -> Result<()> {
+    let (file, args, mut old) = match command {
+        ImportCommand::Ssv(SsvArgs { file, new }) => (file, new, old_files::of_go_node(file)?),
+        ImportCommand::Anchor(AnchorArgs { file, anchor_dir, new }) => {
+            (file, new, old_files::of_anchor(file, anchor_dir.as_deref())?)
+        }
+    };
+    old.node.warnings.iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
+    let config = std::mem::take(&mut old.node.settings);
+    let mut plan = Plan { file, args, old, config, files: Vec::new(), plain_original: None };
     plan.network(out)?;
     plan.operator_key(out)?;
     plan.plan_data_dir()?;
@@ -101,7 +133,8 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> 
     }
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
-        not_taken_over: plan.go.names().map(|name| (name, go_node::instead(name))).collect(),
+        not_taken_over: &plan.old.node.left_out,
+        is_anchor: matches!(command, ImportCommand::Anchor(_)),
         metrics_port: plan.config.get("metrics").is_some_and(|metrics| metrics.get("port").is_some()),
     };
     out.result(&done, &done)
@@ -109,9 +142,11 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> Result<()> 
 
 /// The files to write once all checks have passed.
 struct Plan<'a> {
-    args: &'a SsvArgs,
-    go: GoSettings,
-    config: Table,
+    /// The file that the user has named.
+    file: &'a Path,
+    args: &'a NewNodeArgs,
+    old: Found,
+    config: toml::Table,
     files: Vec<(PathBuf, Zeroizing<String>)>,
     /// The file that holds the operator key in the clear, if one does.
     plain_original: Option<PathBuf>,
@@ -125,21 +160,19 @@ impl Plan<'_> {
     }
 
     fn network(&mut self, out: Output) -> Result<()> {
-        let named = self.go.take(go_node::NETWORK);
-        let is_custom =
-            self.go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_"));
+        let named = self.old.network.take();
         let network = match &self.args.network {
             Some(network) => network,
-            None if is_custom => {
+            None if self.old.is_custom_network => {
                 return Err(usage(
-                    "the Go node is on a custom network: give its network file with --network",
+                    "the old node is on a custom network: give its network file with --network",
                 ));
             }
             None => named.as_ref().map_or("mainnet", |name| name.as_str()),
         };
         if named.is_none() && self.args.network.is_none() {
             out.note(
-                "no network set in the Go node's configuration, assuming mainnet; use --network to override",
+                "no network set in the old node's configuration, assuming mainnet; use --network to override",
             );
         }
         networks::by_name_or_file(network).context("specify the network with --network")?;
@@ -153,18 +186,18 @@ impl Plan<'_> {
     }
 
     fn operator_key(&mut self, out: Output) -> Result<()> {
-        let inline = self.go.take(go_node::OPERATOR_KEY);
-        let key = self.locate(go_node::KEY_FILE, self.args.key.as_deref(), "--key")?;
+        let inline = self.old.operator_key.take();
+        let key = self.locate(&self.old.key_file, self.args.key.as_deref(), "--key")?;
         let password =
-            self.locate(go_node::PASSWORD_FILE, self.args.password_file.as_deref(), "--password-file")?;
+            self.locate(&self.old.password_file, self.args.password_file.as_deref(), "--password-file")?;
         let Some(key) = key else {
             let inline = inline.ok_or_else(|| {
-                usage("no operator key set in the Go node's configuration: pass --key and --password-file")
+                usage("no operator key set in the old node's configuration: pass --key and --password-file")
             })?;
             let key = OperatorKeyFile::parse(&inline)
                 .and_then(|file| file.open(None))
                 .context("OperatorPrivateKey is not a valid operator key")?;
-            return self.encrypt(&key, password.as_deref(), &self.args.file, out);
+            return self.encrypt(&key, password.as_deref(), self.file, out);
         };
         let opened = operator_key::open(&key, password.as_deref(), out)?;
         if !operator_key::is_encrypted(&key)? {
@@ -194,24 +227,18 @@ impl Plan<'_> {
         Ok(())
     }
 
-    /// The Go node's paths are often those inside its container, so the file is also looked for where
-    /// ssv-stack, eth-docker and Stereum keep it.
-    fn locate(&mut self, name: go_node::Name, given: Option<&Path>, flag: &str) -> Result<Option<PathBuf>> {
-        let (Some(named), None) = (self.go.take(name), given) else { return Ok(given.map(Path::to_owned)) };
-        let (path, near) = (Path::new(named.as_str()), files::folder_of(&self.args.file));
-        let by_name = ["", "data", "ssv-node-data", "secrets", "../secrets"]
-            .map(|dir| near.join(dir).join(path.file_name().unwrap_or_default()));
-        let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
-        found
-            .map(Some)
-            .ok_or_else(|| usage(format!("file not found for setting {}: pass its path with {flag}", name.0)))
+    /// The file that `flag` has `given`, or else the one that the old node's setting names.
+    fn locate(&self, named: &NamedFile, given: Option<&Path>, flag: &str) -> Result<Option<PathBuf>> {
+        let ((setting, Some(path)), None) = (named, given) else { return Ok(given.map(Path::to_owned)) };
+        let missing = || usage(format!("file not found for setting {setting}: pass its path with {flag}"));
+        old_files::locate(path, self.file).map(Some).ok_or_else(missing)
     }
 
     fn plan_data_dir(&mut self) -> Result<()> {
         let dir = self.args.data_dir.as_ref().map(absolute).transpose()?.map(|dir| dir.display().to_string());
         set(&mut self.config, "data_dir", dir.as_deref().unwrap_or("data"));
         let key_file = dir.map_or_else(|| "network.key".to_owned(), |dir| format!("{dir}/network.key"));
-        match self.go.take(go_node::NETWORK_KEY) {
+        match self.old.network_key.take() {
             Some(key) => {
                 hex_key::parse(&key).map_err(|why| usage(format!("NetworkPrivateKey: {why}")))?;
                 self.add_file("p2p.key_file", &key_file, key);
@@ -229,7 +256,7 @@ impl Plan<'_> {
         let layers = Layers { file: Some(draft.path().to_owned()), ..Layers::default() };
         let loaded = load(&layers).map_err(|error| {
             // Name the source file, not the deleted draft.
-            let source = self.args.file.display().to_string();
+            let source = self.file.display().to_string();
             let problems = format!("{error:#}").replace(&draft.path().display().to_string(), &source);
             usage(format!("invalid setting in {source}; fix or remove it: {problems}"))
         })?;
@@ -250,6 +277,13 @@ impl fmt::Display for Imported<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.written.iter().try_for_each(|path| writeln!(f, "wrote {}", path.display()))?;
         self.not_taken_over.iter().try_for_each(|(name, why)| writeln!(f, "not imported: {name} ({why})"))?;
+        if self.is_anchor {
+            return write!(
+                f,
+                "Run `capstan doctor` now. Stop Anchor permanently, and import its slashing protection (SWITCHING.md), before \
+                 you start Capstan."
+            );
+        }
         writeln!(
             f,
             "API and metrics listen on 127.0.0.1 only, unlike the Go node's (api.listen, metrics.listen)."

@@ -326,7 +326,8 @@ fn a_backup_holds_no_secret_and_its_restore_says_what_to_put_back() {
     let restored = fs::read_to_string(new.path("capstan.toml")).unwrap();
     new.write("capstan.toml", restored.split("[proposals]").next().unwrap(), 0o600);
     let checked = new.run(&check);
-    assert!((checked.stdout + &checked.stderr).contains("execution.urls[0] has PUT-BACK"));
+    assert_eq!(checked.code, 2);
+    assert!(checked.stderr.contains("execution.urls (capstan.toml) [0] has PUT-BACK"), "{}", checked.stderr);
     assert_eq!(old.json(&restore)["put_back"], json!([]), "existing files are kept");
     let refused = place(nowhere()).run(&restore);
     assert!(refused.code == 3 && refused.stderr.contains("a different operator"), "{}", refused.stderr);

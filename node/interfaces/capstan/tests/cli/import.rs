@@ -1,4 +1,4 @@
-//! `capstan import ssv`
+//! `capstan import`
 
 use daemon::config::{Layers, NodeConfig, load};
 
@@ -159,4 +159,104 @@ fn a_plain_key_is_encrypted_and_the_import_can_be_repeated() {
         let show = ["operator", "key", "show", "--key", key_file, "--password-file", password_file];
         assert_eq!(place.json(&show)["public_key"], public_key);
     }
+}
+
+/// eth-docker's `.env`, as far as it concerns an SSV node.
+const ETH_DOCKER: &str = "CORE_FILES=teku.yml:ssv.yml\r\nNETWORK=hoodi\r\nEL_RPC_PORT=8545\r
+CL_NODE=http://consensus:5052\nEL_RPC_NODE=http://${NETWORK}-execution:${EL_RPC_PORT}
+SSV_P2P_PORT=13005\nSSV_P2P_PORT_UDP=12005\nDOPPELGANGER=true\nEPBS_BUILDERS=true\n# EPBS_MIN_BID=1
+EPBS_BUILDER_URLS=\"\nhttps://a.example,\nhttps://b.example\n\"\nEPBS_MIN_BID=0.05 # ETH\nEPBS_BUILD_FACTOR=always
+DVT_EXTRAS=--proposer-delay-ms 300\n";
+
+/// Copies the operator key and its password into `dir`, under these names.
+fn copy_key(place: &Place, dir: &str, key: &str, password: &str) {
+    std::fs::create_dir_all(place.path(dir)).unwrap();
+    for (from, to) in [("operator.json", key), ("operator.pass", password)] {
+        std::fs::copy(place.path(from), place.path(dir).join(to)).unwrap();
+    }
+}
+
+#[test]
+fn ssv_stacks_second_file_is_imported_and_its_compose_file_is_named() {
+    let place = Place::new();
+    place.operator_key();
+    copy_key(&place, "ssv-node-data", "private_key", "password");
+    let variables =
+        "NETWORK=hoodi\nBEACON_NODE_ADDR=http://a:1\nETH_1_ADDR=ws://b:1\nPRIVATE_KEY_FILE=/data/private_key
+PASSWORD_FILE=/data/password\nPROPOSER_DELAY_EPBS=0\nPROPOSER_DELAY=200ms\nSHARE_CONFIG=/data/builders.yaml";
+    place.write("ssv.env", variables, 0o600);
+    let import = ["import", "ssv", "ssv.env", "--out", "new/capstan.toml"];
+    let refused = place.run(&import);
+    assert!(refused.code == 2 && refused.stderr.contains("SHARE_CONFIG"), "{}", refused.stderr);
+
+    let second =
+        "ProposerDelay: 500ms\nBuilders: {Entries: [{URL: 'https://a.example', MaxExecutionPayment: 5}]}";
+    place.write("ssv-node-data/builders.yaml", second, 0o600);
+    place.write("docker-compose.yaml", "    environment:\n      - EXPERIMENTAL_GAS_LIMIT=60000000", 0o600);
+    let done = place.json(&import);
+    let left_out: Vec<_> = done["not_taken_over"].as_object().unwrap().keys().collect();
+    assert_eq!(left_out, ["EXPERIMENTAL_GAS_LIMIT in docker-compose.yaml"]);
+    let proposals = written(&place, "new/capstan.toml").proposals;
+    assert_eq!((proposals.delay_ms, proposals.builders[0].builder.max_execution_payment), (200, 5));
+}
+
+#[test]
+fn eth_dockers_variables_are_imported_with_either_client() {
+    let place = Place::new();
+    place.operator_key();
+    copy_key(&place, "ssv-config", "encrypted_private_key.json", "password.pass");
+    place.write(".env", ETH_DOCKER, 0o600);
+    let yaml = "ssv: {Network: hoodi}\neth2: {BeaconNodeAddr: 'http://consensus:5052'}\nProposerDelay: 300ms
+eth1: {ETH1Addr: 'http://hoodi-execution:8545'}\np2p: {UdpPort: 12005}
+KeyStore: {PrivateKeyFile: /config/encrypted_private_key.json, PasswordFile: /config/password.pass}";
+    place.write("ssv-config/config.yaml", yaml, 0o600);
+    for (number, (client, file)) in
+        [("ssv", ".env"), ("ssv", "ssv-config/config.yaml"), ("anchor", ".env")].into_iter().enumerate()
+    {
+        let out = format!("{number}/capstan.toml");
+        let done = place.run(&["import", client, file, "--out", &out]);
+        assert!(done.code == 0 && done.stderr.contains("counts nothing"), "{}", done.stderr);
+        let config = written(&place, &out);
+        assert_eq!(config.execution.urls, ["http://hoodi-execution:8545"]);
+        assert_eq!((config.p2p.udp_port, config.safety.doppelganger), (12005, true));
+        let proposals = config.proposals;
+        assert_eq!((proposals.builder_boost_factor, proposals.min_bid_gwei), (u64::MAX, 50_000_000));
+        assert_eq!((proposals.builders.len(), proposals.delay_ms), (2, 300));
+    }
+}
+
+#[test]
+fn anchors_flags_and_builders_are_imported_or_named() {
+    let place = Place::new();
+    place.operator_key();
+    copy_key(&place, "anchor", "encrypted_private_key.json", "password.txt");
+    let line = "/bin/anchor node --network hoodi --data-dir anchor --password-file anchor/password.txt --port 9100 \
+                --beacon-nodes http://a:1,http://b:1 --listen-addresses 0.0.0.0 --listen-addresses :: --metrics \
+                --builder-boost-factor=90 --gas-limit 0 --proposer-delay-epbs-ms 100 --strict-mfp --some-new-flag 7";
+    place.write("cmdline", &line.replace(' ', "\0"), 0o600);
+    place.write(
+        "unit",
+        &format!("[Service]\nExecStart={}\nRestart=always", line.replace(" --", " \\\n --")),
+        0o600,
+    );
+    let done = place.json(&["import", "anchor", "cmdline", "--out", "first/capstan.toml"]);
+    let left_out: Vec<_> = done["not_taken_over"].as_object().unwrap().keys().collect();
+    assert_eq!(left_out, ["--some-new-flag", "--strict-mfp", "builder_definitions.yml"]);
+
+    let builders = "builders:\n  - enabled: true\n    url: https://a.example\n    max_execution_payment: 5\n";
+    place.write("anchor/builder_definitions.yml", builders, 0o600);
+    place.json(&["import", "anchor", "unit", "--out", "new/capstan.toml"]);
+    let config = written(&place, "new/capstan.toml");
+    assert_eq!(config.beacon.urls, ["http://a:1", "http://b:1"]);
+    assert_eq!((config.p2p.tcp_port, config.p2p.udp_port, config.metrics.port), (9100, 9100, Some(5164)));
+    assert!(config.p2p.upnp && config.p2p.listen_ipv6.is_some());
+    let proposals = config.proposals;
+    assert_eq!(
+        (proposals.builder_boost_factor, proposals.gas_limit, proposals.gloas_delay_ms),
+        (90, None, 100)
+    );
+    assert_eq!(proposals.builders[0].builder.max_execution_payment, 5);
+
+    let refused = place.run(&["import", "anchor", "operator.json", "--out", "other/capstan.toml"]);
+    assert!(refused.code == 2 && refused.stderr.contains("none of Anchor's flags"), "{}", refused.stderr);
 }

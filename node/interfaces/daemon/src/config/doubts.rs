@@ -1,20 +1,14 @@
-//! Valid values that are probably mistakes. They only cause warnings: a node that ran with one must still
-//! start.
+//! Values that are probably mistakes, but that somebody may mean. They only cause warnings.
 
 use operator::{DirectBuilder, OwnerRules};
 
+use super::mistakes::AMOUNTS_IN_WEI;
 use super::relations::url_lists;
 use super::spelling::{has_placeholder, is_stray};
 use super::{NodeConfig, ProposalsSection};
 
 /// Plausible gas limits; others are likely typos.
 const GAS_LIMITS: std::ops::Range<u64> = 10_000_000..10_000_000_000;
-/// 1,000 ETH in gwei; a millionth of an ETH in wei.
-const MAX_BID_GWEI: u64 = 1_000_000_000_000;
-/// TOML's highest number. From there on a limit is meant as none.
-const UNLIMITED_GWEI: u64 = i64::MAX.unsigned_abs();
-/// Stands for a secret in the settings that a backup holds.
-pub const PUT_BACK: &str = "PUT-BACK";
 const PLACEHOLDER: &str = "seems to hold an unexpanded variable: replace it with its value";
 
 /// Warnings, which never quote a value.
@@ -27,17 +21,12 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     for (key, urls) in url_lists(config).into_iter().chain([("proposals.builders", &builder_urls)]) {
         urls.iter()
             .enumerate()
-            .for_each(|(position, url)| doubt(&format!("{key}[{position}]"), url_warning(url)));
+            .for_each(|(position, url)| doubt(&format!("{key}[{position}]"), url_mistake(url)));
     }
-    doubt(
-        "proposals.graffiti",
-        text_warning(&proposals.graffiti, |text| text.contains("${") || text.contains("$(")),
-    );
-    doubt(
-        "standby.name",
-        config.standby.name.as_deref().and_then(|name| text_warning(name, has_placeholder)),
-    );
-    doubt("traces.service_name", text_warning(&config.traces.service_name, has_placeholder));
+    let has_variable = proposals.graffiti.contains("${") || proposals.graffiti.contains("$(");
+    doubt("proposals.graffiti", has_variable.then_some(PLACEHOLDER).or(text_warning(&proposals.graffiti)));
+    doubt("standby.name", config.standby.name.as_deref().and_then(text_warning));
+    doubt("traces.service_name", text_warning(&config.traces.service_name));
 
     let odd_limit = |limit: u64| {
         (!GAS_LIMITS.contains(&limit))
@@ -45,13 +34,6 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     };
     doubt("proposals.gas_limit", proposals.gas_limit.and_then(odd_limit));
     doubt("proposals.gloas_gas_limit", proposals.gloas_gas_limit.and_then(odd_limit));
-    let in_wei = |gwei: u64| {
-        (MAX_BID_GWEI..u64::MAX)
-            .contains(&gwei)
-            .then_some("has a minimum bid of 1,000 ETH or more: give it in gwei, not in wei")
-    };
-    doubt("proposals.min_bid_gwei", in_wei(proposals.min_bid_gwei));
-    doubt("proposals.builders", builders().filter_map(|builder| builder.min_bid).find_map(in_wei));
     doubt("proposals.builders", builders().find_map(trust_warning));
     doubt("proposals.builder_boost_factor", any_bid_warning(proposals, &OwnerRules::default()));
     for (position, entry) in proposals.owners.iter().enumerate() {
@@ -65,7 +47,6 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
             &format!("proposals.owners[{position}].gloas_gas_limit"),
             entry.rules.gloas_gas_limit.and_then(odd_limit),
         );
-        doubt(&format!("proposals.owners[{position}]"), entry.rules.min_bid.and_then(in_wei));
         doubt(
             &format!("proposals.owners[{position}].builders"),
             entry.rules.builders.iter().flatten().find_map(trust_warning),
@@ -75,12 +56,6 @@ pub(super) fn of(config: &NodeConfig) -> Vec<String> {
     let is_for_peers =
         config.standby.etcd_urls.iter().any(|url| url.trim_end_matches('/').ends_with(":2380"));
     doubt("standby.etcd_urls", is_for_peers.then_some("has etcd's port for peers: clients usually use 2379"));
-    let name = config.p2p.external_address.as_ref().and_then(network::Host::name);
-    let is_word = matches!(name, Some("auto" | "any" | "none" | "null" | "upnp" | "true" | "false"));
-    doubt(
-        "p2p.external_address",
-        is_word.then_some("is taken for a host name: leave it unset to have it discovered"),
-    );
     lines
 }
 
@@ -97,16 +72,9 @@ fn any_bid_warning(proposals: &ProposalsSection, rules: &OwnerRules) -> Option<&
 
 /// A limit in wei is a billion times too high, and so trusts the builder with any payment.
 fn trust_warning(builder: &DirectBuilder) -> Option<&'static str> {
-    (MAX_BID_GWEI..UNLIMITED_GWEI).contains(&builder.max_execution_payment).then_some(
+    AMOUNTS_IN_WEI.contains(&builder.max_execution_payment).then_some(
         "has a max_execution_payment_gwei of 1,000 ETH or more, which limits nothing: give it in gwei, not in wei",
     )
-}
-
-fn url_warning(url: &str) -> Option<&'static str> {
-    if url.contains(PUT_BACK) {
-        return Some("has PUT-BACK where a backup left out a secret: put the whole address back");
-    }
-    url_mistake(url)
 }
 
 /// What keeps a valid URL from reaching the server that was meant.
@@ -125,12 +93,7 @@ pub(super) fn url_mistake(url: &str) -> Option<&'static str> {
     }
 }
 
-fn text_warning(text: &str, is_unfilled: fn(&str) -> bool) -> Option<&'static str> {
-    if is_unfilled(text) {
-        Some(PLACEHOLDER)
-    } else if text.starts_with("# ") || text.contains(" # ") || text.ends_with(['\r', '\n']) {
-        Some("includes what seems to be a comment or a line end: remove it unless it is meant")
-    } else {
-        None
-    }
+fn text_warning(text: &str) -> Option<&'static str> {
+    (text.starts_with("# ") || text.contains(" # ") || text.ends_with(['\r', '\n']))
+        .then_some("includes what seems to be a comment or a line end: remove it unless it is meant")
 }

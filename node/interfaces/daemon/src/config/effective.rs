@@ -3,40 +3,43 @@
 use std::net::IpAddr;
 use std::path::Path;
 
-use api_client::checkpoints::Source;
+use api_client::checkpoints;
 use common::credentials;
 use common::redact::HIDDEN;
 use common::urls;
 use config::{Value, ValueKind};
 use network::{Host, TrustedPeer};
+use schemars::JsonSchema;
 use serde::Serialize;
 use strsim::levenshtein;
 use url::Url;
 
-use super::keys::{KEYS, Key, Kind, PREFIX};
+use super::keys::{KEYS, Key, Kind};
 use super::layers::Purpose;
 use super::observer::Observed;
 use super::paths::{read_path, with_home};
 use super::problem::{Fault, Problem, port_hint, record_hint, url_hint};
 use super::renamed::Renamed;
 use super::signer::WITHOUT_KEY_FILE;
+use super::source::{Layer, Source};
 use super::{go_node, spelling};
 
 /// A setting, for display.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Row {
     /// The key.
     pub key: &'static str,
     /// The value as text; addresses without passwords and paths, which may be access tokens.
     pub value: String,
     /// `default`, the configuration file, the variable, or the flag.
-    pub source: String,
+    #[schemars(with = "String")]
+    pub source: Source,
 }
 
 impl Row {
     /// Whether a flag or variable set it.
     pub(crate) fn overrides_file(&self) -> bool {
-        self.source.starts_with("--") || self.source.starts_with(PREFIX)
+        self.source.layer > Layer::File
     }
 }
 
@@ -89,7 +92,7 @@ pub(super) fn check(
                 if key.path == "data_dir" {
                     credentials::recall(Path::new(&shown));
                 }
-                rows.push(Row { key: key.path, value: shown, source: source(value) });
+                rows.push(Row { key: key.path, value: shown, source: source(value).into() });
                 values.push((key.path.to_owned(), Value::new(None, kind)));
             }
             Err(fault) => problems.push(Problem::Value { key: key.path, source_name: source(value), fault }),
@@ -98,22 +101,8 @@ pub(super) fn check(
     if problems.is_empty() { Ok((rows, values)) } else { Err(problems) }
 }
 
-/// Where a value came from, in the order of precedence.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Layer {
-    Default,
-    File,
-    Environment,
-    Flag,
-}
-
 fn layer(value: &Value) -> Layer {
-    match value.origin() {
-        None | Some("default") => Layer::Default,
-        Some(origin) if origin.starts_with("--") => Layer::Flag,
-        Some(origin) if origin.starts_with(PREFIX) => Layer::Environment,
-        Some(_) => Layer::File,
-    }
+    Source::from(source(value)).layer
 }
 
 /// Of two mutually exclusive keys, keeps the one from the higher layer, or both if the layer is the same.
@@ -149,7 +138,6 @@ fn flatten(path: String, value: Value, out: &mut Values) {
 fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fault> {
     let items = || items(key.kind, value);
     match key.kind {
-        Kind::Urls(_) if all_have_placeholders(&items()?) => Err(Fault::Placeholder),
         Kind::Urls(schemes) => read_list(&items()?, |position, item| {
             let address = urls::with_scheme(item);
             let shown = show_url(&address, schemes).ok_or_else(|| Fault::Url {
@@ -161,7 +149,7 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
         }),
         Kind::Sources => read_list(&items()?, |position, item| {
             let source = item.parse().map_err(|why| Fault::Source { position, why })?;
-            if !matches!(source, Source::File(_)) {
+            if !matches!(source, checkpoints::Source::File(_)) {
                 return Ok((source.to_string(), item.trim().to_owned()));
             }
             let base = if layer(value) <= Layer::File { base } else { Path::new("") };
@@ -212,13 +200,6 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             Ok((shown, ValueKind::String(text)))
         }
     }
-}
-
-/// Whether every URL contains `${NAME}`. One in a fallback URL does not stop startup: that URL shows as
-/// failing.
-fn all_have_placeholders(addresses: &[String]) -> bool {
-    let is_unfilled = |text: &String| text.split_once("${").is_some_and(|(_, rest)| rest.contains('}'));
-    !addresses.is_empty() && addresses.iter().all(is_unfilled)
 }
 
 fn read_scalar(key: &Key, value: &Value, base: &Path) -> Result<String, Fault> {

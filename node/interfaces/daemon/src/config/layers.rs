@@ -4,24 +4,25 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use common::parse_errors;
-use common::redact;
 use common::text;
 use config::{ConfigError, FileFormat, Format, Map, Source, Value, ValueKind};
 
 use super::NodeConfig;
 use super::effective::{self, Row};
 use super::go_node;
+use super::installers::{self, Installed};
 use super::keys::{KEYS, Key, Kind, PREFIX};
 use super::problem::Problem;
 use super::relations;
-use super::spelling::{translate_eth_docker, uncommented, unquoted};
-use super::{doubts, observer, paths};
+use super::source::Layer;
+use super::spelling::{uncommented, unquoted};
+use super::{doubts, mistakes, observer, paths};
 use crate::errors::{self, usage};
 
 /// Maximum configuration file size, in bytes.
 pub const MAX_FILE: u64 = 1024 * 1024;
 /// Replaces non-UTF-8 bytes in an environment variable. No real variable can contain it.
-const NOT_UTF8: &str = "\0";
+pub(super) const NOT_UTF8: &str = "\0";
 
 /// A value given by a flag.
 #[derive(Debug, Clone)]
@@ -64,19 +65,21 @@ impl Layers {
     /// values that are probably mistakes.
     #[must_use]
     pub fn warnings(&self, loaded: &Loaded) -> Vec<String> {
-        let unread = self
-            .ignored_variables(|key| loaded.rows.iter().all(|row| row.key != key || row.source == "default"));
+        let unread = self.ignored_variables(|key| {
+            loaded.rows.iter().all(|row| row.key != key || row.source.layer == Layer::Default)
+        });
         let garbled = self.environment.iter().filter(|(name, text)| {
             name.starts_with(PREFIX)
                 && text.contains(NOT_UTF8)
-                && loaded.rows.iter().all(|row| row.source != *name)
+                && loaded.rows.iter().all(|row| row.source.name != *name)
         });
         let garbled = garbled.map(|(name, _)| {
             format!(
                 "environment variable {name} is ignored: it is not UTF-8; save the file that sets it as UTF-8"
             )
         });
-        [unread, garbled.collect(), doubts::of(&loaded.config)].concat()
+        let left_out = Installed::read(&self.environment).warnings(&loaded.rows);
+        [unread, garbled.collect(), left_out, doubts::of(&loaded.config)].concat()
     }
 
     /// Warns of Go node variables, and of ours with single underscores or in lower case, if their key
@@ -90,7 +93,7 @@ impl Layers {
             };
             // Kubernetes sets CAPSTAN_API_PORT to `tcp://...` for a service of that name.
             let is_meant = !name.starts_with(PREFIX) && !text.is_empty() && !text.starts_with("tcp://");
-            (is_meant && is_unset(key.path)).then(|| {
+            (is_meant && is_unset(key.path) && !installers::carries(&self.environment, key)).then(|| {
                 format!("environment variable {name} is ignored: for {}, set {}", key.path, key.variable())
             })
         };
@@ -116,7 +119,7 @@ pub fn load(layers: &Layers) -> anyhow::Result<Loaded> {
 }
 
 /// Loads the settings for work on a node's data, such as a restore. That does not depend on whether a node
-/// would start with the builders' entries or with renamed settings, which a backup may hold in any form.
+/// would start with the builders' entries, placeholders or renamed settings, which a backup may hold.
 ///
 /// # Errors
 /// As [`load`].
@@ -144,6 +147,14 @@ pub(super) enum Purpose {
 fn merge(layers: &Layers, purpose: Purpose) -> anyhow::Result<Loaded> {
     let is_partial = purpose == Purpose::Locate;
     let mut builder = config::Config::builder().add_source(ValueLayer::defaults());
+    let installed = Installed::read(&layers.environment);
+    if purpose == Purpose::Run && !installed.problems.is_empty() {
+        let title = "the installer's settings cannot be used:".to_owned();
+        return Err(errors::problems(std::iter::once(title).chain(installed.problems)));
+    }
+    for (origin, settings) in &installed.layers {
+        builder = builder.add_source(ValueLayer::toml(origin, &settings.to_string())?);
+    }
     if let Some(file) = &layers.file {
         builder = builder.add_source(ValueLayer::file(file)?);
     }
@@ -154,6 +165,7 @@ fn merge(layers: &Layers, purpose: Purpose) -> anyhow::Result<Loaded> {
     let base = layers.file.as_deref().and_then(Path::parent).unwrap_or_else(|| Path::new("")).to_owned();
     let refused = |problems: Vec<Problem>| refused(&problems, layers);
     let (mut rows, values) = effective::check(merged.cache, &base, purpose).map_err(refused)?;
+    let placeholders = mistakes::placeholders(&values);
     let merged = config::Config::builder()
         .add_source(ValueLayer(values))
         .build()
@@ -161,12 +173,13 @@ fn merge(layers: &Layers, purpose: Purpose) -> anyhow::Result<Loaded> {
     let mut config: NodeConfig = merged.try_deserialize().map_err(|error| read_error(&error))?;
     let mut problems = if is_partial { Vec::new() } else { relations::conflicts(&config, &rows) };
     if purpose == Purpose::Run {
+        problems.extend(relations::with_sources([placeholders, mistakes::of(&config)].concat(), &rows));
         problems.extend(relations::refused_builders(&config, &rows));
     }
     if !problems.is_empty() {
         return Err(refused(problems));
     }
-    let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source == "default";
+    let is_default_key = |row: &&mut Row| row.key == "p2p.key_file" && row.source.layer == Layer::Default;
     if let Some(row) = rows.iter_mut().find(is_default_key)
         && config.observer.selection().is_observer()
     {
@@ -220,10 +233,19 @@ impl ValueLayer {
                 "{shown} is a Go node configuration: convert it with `capstan import ssv {shown}`"
             )));
         }
-        let values = FileFormat::Toml
-            .parse(Some(&shown), &text)
-            .map_err(|error| parse_errors::toml(&text, &redact::toml_error(&error.to_string())))
-            .map_err(|why| usage(format!("configuration file {shown} cannot be read: {why}")))?;
+        // The `config` crate gives some errors no position, and quotes the line in others.
+        if let Err(error) = text.parse::<toml::Table>() {
+            let why = parse_errors::toml(&text, error.span(), error.message());
+            return Err(usage(format!("configuration file {shown} cannot be read: {why}")));
+        }
+        Self::toml(&shown, &text)
+    }
+
+    /// `text` is known to be TOML.
+    fn toml(origin: &str, text: &str) -> anyhow::Result<Self> {
+        let values = FileFormat::Toml.parse(Some(&origin.to_owned()), text);
+        let values =
+            values.map_err(|_| usage(format!("{origin} cannot be read: it has a value out of range")))?;
         Ok(Self(values.into_iter().collect()))
     }
 
@@ -233,11 +255,9 @@ impl ValueLayer {
         let value = |(name, text): &(String, String)| {
             let path = name.strip_prefix(PREFIX)?.to_lowercase().replace("__", ".");
             let value = match Key::find(&path) {
+                _ if installers::reads(name, text) => return None,
                 Some(key) if key.free_text => from_text(key, text, name),
-                Some(key) => match translate_eth_docker(
-                    key.path,
-                    unquoted(if may_hold_hash(key) { text } else { uncommented(text) }),
-                ) {
+                Some(key) => match unquoted(if may_hold_hash(key) { text } else { uncommented(text) }) {
                     "" => return None,
                     // systemd drops the blank in `NAME= # comment`.
                     text if text.starts_with('#') && !may_hold_hash(key) => return None,

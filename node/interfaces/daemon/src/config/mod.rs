@@ -1,21 +1,25 @@
 //! The configuration of a node: one documented struct per component, read from a file, the environment and
 //! flags.
 //!
-//! Later layers win: built-in defaults, the TOML file of `--config`, variables `CAPSTAN__SECTION__KEY`,
-//! flags. Every value records its source, so that an error can name it and `run --check` can show it.
+//! Later layers win: built-in defaults, an installer's settings, the TOML file of `--config`, variables
+//! `CAPSTAN__SECTION__KEY`, flags. Every value records its source, for errors and for `run --check`.
 //! Relative paths in the file (and in the defaults) start at the file's directory, those in variables and
 //! flags at the working directory. Values are validated once, here, alone and against each other; all
 //! problems are reported together.
 
+pub mod anchor;
 mod builder_refusals;
 mod builders;
 mod checkpoint;
 mod doubts;
 mod effective;
 pub mod go_node;
+mod installers;
 mod keys;
 mod layers;
+mod mistakes;
 mod observer;
+mod old_node;
 mod owners;
 mod p2p;
 mod paths;
@@ -23,6 +27,7 @@ mod problem;
 mod relations;
 mod renamed;
 mod signer;
+pub(crate) mod source;
 pub(crate) mod spelling;
 mod standby;
 
@@ -40,13 +45,17 @@ pub use self::checkpoint::CheckpointSection;
 pub use self::owners::OwnerSection;
 pub use self::signer::SignerSection;
 pub use self::standby::StandbySection;
-pub use doubts::PUT_BACK;
 pub use effective::Row;
+pub use installers::eth_docker;
 pub use keys::{KEYS, Key, Kind};
 pub use layers::{Flag, Layers, Loaded, MAX_FILE, load, load_for_data, load_partial};
+pub use mistakes::PUT_BACK;
+pub(crate) use mistakes::placeholder;
 pub use observer::{Observed, ObserverSection};
+pub use old_node::OldNode;
 pub use paths::path_argument;
 pub use relations::MAX_GRAFFITI;
+pub use source::{Layer, Source};
 
 /// All settings of `capstan run`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -54,6 +54,10 @@ pub(super) enum Fault {
     Stray,
     #[error("{}", crate::keys::NO_FILE)]
     KeyItself,
+    #[error("{0}")]
+    Mistake(&'static str),
+    #[error("[{position}] {why}")]
+    MistakeAt { position: usize, why: &'static str },
     #[error("must not be a URL")]
     MisplacedUrl,
     #[error("is {}; it must be a number from {low} to {high}", quoted(.text))]

@@ -64,7 +64,15 @@ fn misspelled_level(filter: &str) -> Option<&str> {
 }
 
 fn source_of(rows: &[Row], key: &str) -> String {
-    rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.clone())
+    rows.iter().find(|row| row.key == key).map_or_else(String::new, |row| row.source.to_string())
+}
+
+/// Gives each key's fault its source.
+pub(super) fn with_sources(
+    faults: Vec<(&'static str, Fault)>,
+    rows: &[Row],
+) -> impl Iterator<Item = Problem> {
+    faults.into_iter().map(|(key, fault)| Problem::Value { key, source_name: source_of(rows, key), fault })
 }
 
 /// The builders' entries, of all owners, that a node does not start with.

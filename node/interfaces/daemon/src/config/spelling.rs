@@ -12,18 +12,6 @@ pub(super) fn word(text: &str) -> String {
     .to_owned()
 }
 
-/// What a value of eth-docker's `.env` means for `key`; empty if it leaves the key unset. A compose file
-/// cannot translate values.
-pub(super) fn translate_eth_docker<'a>(key: &str, text: &'a str) -> &'a str {
-    match (key, text.strip_prefix("eth-docker:")) {
-        ("proposals.builder_boost_factor", Some("100")) => "18446744073709551615",
-        ("p2p.listen_ipv6", Some(is_on)) if word(is_on) == "true" => "::",
-        ("p2p.listen_ipv6", Some(_)) => "",
-        ("proposals.builder_boost_factor", Some(factor)) => factor,
-        _ => text,
-    }
-}
-
 /// The Go node has three levels above `error`.
 pub(super) fn log_level(text: &str) -> &str {
     let is_above = ["dpanic", "panic", "fatal"].iter().any(|level| level.eq_ignore_ascii_case(text.trim()));

@@ -4,6 +4,8 @@ use std::path::Path;
 use super::*;
 
 mod builders;
+mod installers;
+mod mistakes;
 mod other_habits;
 mod p2p;
 mod renamed;
@@ -54,7 +56,7 @@ fn flags_win_over_variables_over_the_file_over_defaults() {
     assert_eq!((config.p2p.tcp_port, config.p2p.udp_port, config.api.port), (14001, 15001, 15003));
     assert_eq!(config.beacon.urls, ["http://a:1", "http://b:2"]);
     assert_eq!((config.p2p.max_peers, config.beacon.agreement), (60, 1));
-    let source = |key: &str| rows.iter().find(|row| row.key == key).unwrap().source.clone();
+    let source = |key: &str| rows.iter().find(|row| row.key == key).unwrap().source.to_string();
     assert!(source("p2p.tcp_port").ends_with("config.toml"), "{}", source("p2p.tcp_port"));
     assert_eq!(source("p2p.udp_port"), "CAPSTAN__P2P__UDP_PORT");
     assert_eq!(source("api.port"), "--api-port");

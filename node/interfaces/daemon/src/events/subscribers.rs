@@ -15,6 +15,8 @@ use serde::Deserialize;
 use url::Url;
 
 use super::{mode_warning, secret};
+use crate::api_access::is_placeholder;
+use crate::config::placeholder;
 use crate::errors::{self, usage};
 
 const MAX_FILE: u64 = 1024 * 1024;
@@ -63,15 +65,8 @@ struct Entry {
 pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Subscriber>> {
     let refused = |why: String| usage(format!("events.subscribers_file {}: {why}", path.display()));
     let text = text::read(path, MAX_FILE).map_err(|error| refused(error.to_string()))?;
-    let file: File = toml::from_str(&text).map_err(|error| {
-        // The parser's own report quotes the line, which may hold a token.
-        let line =
-            error.span().and_then(|span| text.get(..span.start)).unwrap_or_default().split('\n').count();
-        refused(parse_errors::toml(
-            &text,
-            &format!("at line {line}: {}", parse_errors::without_content(error.message())),
-        ))
-    })?;
+    let file: File = toml::from_str(&text)
+        .map_err(|error| refused(parse_errors::toml(&text, error.span(), error.message())))?;
     if file.webhook.iter().chain(&file.nats).count() > MAX_SUBSCRIBERS {
         return Err(refused(format!("too many subscribers: the limit is {MAX_SUBSCRIBERS}")));
     }
@@ -170,6 +165,15 @@ impl Entry {
         millis("timeout_ms", self.timeout_ms.unwrap_or(10_000))
     }
 
+    fn refuse_placeholders(&self) -> anyhow::Result<()> {
+        for (key, text) in [("url", Some(&self.url)), ("user", self.user.as_ref())] {
+            if let Some(why) = text.and_then(|text| placeholder(text.trim())) {
+                bail!("{key} {why}");
+            }
+        }
+        Ok(())
+    }
+
     /// Errors omit the URL: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
         urls::split(&self.url).map_err(anyhow::Error::msg)?;
@@ -192,6 +196,7 @@ impl Entry {
     }
 
     fn webhook(&self, dir: &Path) -> anyhow::Result<Target> {
+        self.refuse_placeholders()?;
         ensure!(
             [&self.stream, &self.subject, &self.user] == [&None; 3]
                 && [&self.token_file, &self.password_file, &self.ca_file] == [&None; 3]
@@ -213,6 +218,7 @@ impl Entry {
     }
 
     fn nats(&self, dir: &Path) -> anyhow::Result<Target> {
+        self.refuse_placeholders()?;
         ensure!(
             self.secret_file.is_none()
                 && self.allow_private.is_empty()
@@ -242,6 +248,10 @@ impl Entry {
         ensure!(
             !matches!(&login, Some(NatsLogin::Token(token)) if token.contains("-----BEGIN")),
             "token_file is a .creds file, which is not supported: use a token, or user and password_file"
+        );
+        ensure!(
+            !matches!(&login, Some(NatsLogin::Token(secret) | NatsLogin::Password(_, secret)) if is_placeholder(secret)),
+            "token_file or password_file holds a placeholder or an unexpanded variable: write the secret into it"
         );
         let ca_file = self.ca_file.as_ref().map(|file| resolve_path(dir, file));
         if let Some(file) = &ca_file {
@@ -280,6 +290,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         for (name, text) in [
             ("webhook.secret", format!("{0}\nwhsec_{0}\n", "abcd".repeat(8))),
+            ("unfilled", "${NATS_TOKEN}".to_owned()),
             ("file", printed.replacen(from, to, 1)),
         ] {
             std::fs::write(dir.path().join(name), format!("\u{feff}{}", text.replace('\n', "\r\n"))).unwrap();
@@ -305,6 +316,11 @@ mod tests {
             ("nats://", "nats://me:hunter2@", "put secrets in files"),
             ("start", "types = [\"duties\"] #", "duty.missed"),
             ("start", "types = \"nats://me:hunter2@bus\" #", "invalid type: text"),
+            ("8080/", "8080/PUT-BACK-1?hunter2", "url has PUT-BACK"),
+            ("8080/", "8080/hunter2/${KEY}", "url has a placeholder"),
+            ("nats://", "nats://PUT-BACK-2@", "url has PUT-BACK"),
+            ("\"bus\"", "\"bus\"\nuser = '<USER>'", "user has a placeholder"),
+            ("\"bus\"", "\"bus\"\ntoken_file = 'unfilled'", "holds a placeholder"),
             ("start", "retry_ms = 0 #", "from 10 to 60000"),
             ("start", "content_type = \"json\" #", "application/json"),
             ("start", "replicas = 3 #", "only valid in [[nats]]"),

@@ -3,6 +3,7 @@
 use common::urls;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
+use crate::api_access::is_placeholder;
 use crate::config::spelling::{uncommented, unquoted};
 
 /// Lines of `Name: value`, or of OpenTelemetry's `name=value,name=value`, with or without its variable in
@@ -43,9 +44,25 @@ fn header(name: &str, value: &str) -> Option<(HeaderName, HeaderValue)> {
     Some((HeaderName::from_bytes(unquoted(name).as_bytes()).ok()?, value))
 }
 
+/// The name of a header whose value, such as `Bearer <TOKEN>`, has not been filled in.
+pub(super) fn unfilled(headers: &HeaderMap) -> Option<&HeaderName> {
+    let is_unfilled = |text: &str| {
+        is_placeholder(text) || text.split_once(' ').is_some_and(|(_, secret)| is_placeholder(secret.trim()))
+    };
+    headers.iter().find(|(_, value)| value.to_str().is_ok_and(is_unfilled)).map(|(name, _)| name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_header_that_was_not_filled_in_is_found() {
+        for (value, is_unfilled) in [("Bearer <TOKEN>", true), ("${KEY}", true), ("Basic dT+w==", false)] {
+            let headers = parse_headers(&format!("Authorization: {value}")).unwrap();
+            assert_eq!(unfilled(&headers).is_some(), is_unfilled, "{value}");
+        }
+    }
 
     #[test]
     fn headers_are_read_as_providers_hand_them_out() {

@@ -70,6 +70,11 @@ impl Receivers {
             })?,
             None => HeaderMap::new(),
         };
+        if let Some(name) = super::headers::unfilled(&headers) {
+            return Err(usage(format!(
+                "traces.headers_file has a placeholder or an unexpanded variable in {name}: write its value"
+            )));
+        }
         let mut secrets = Secrets::default();
         section.urls.iter().for_each(|url| secrets.add_url(url));
         headers.values().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));

@@ -7,8 +7,8 @@ use common::files;
 use toml::Table;
 
 use super::running::set_network;
+use crate::config::anchor::words;
 use crate::config::go_node::set;
-use crate::config::spelling::uncommented;
 use crate::errors::usage;
 
 /// Anchor's flag, our key, its default.
@@ -23,20 +23,6 @@ const SETTINGS: [(&str, &str, Option<&str>); 8] = [
     ("--gas-limit-epbs", "proposals.gloas_gas_limit", None),
 ];
 const API_PORT: &str = "5062";
-
-/// Splits into words, dropping comments, quotes, list syntax and `\`.
-fn words(text: &str) -> Vec<&str> {
-    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    let lines = lines.map(|line| if text.contains('\0') { line } else { uncommented(line) });
-    let lines = lines.flat_map(|line| line.split("\",\""));
-    let words = lines.flat_map(|line| line.split(|letter: char| letter.is_whitespace() || letter == '\0'));
-    let words = words.map(|word| word.trim_matches(['"', '\'', '[', ']', ',', '\\']));
-    let apart = words.flat_map(|word| match word.split_once('=').filter(|_| word.starts_with("--")) {
-        Some((flag, value)) => [flag, value.trim_matches(['"', '\''])],
-        None => [word, ""],
-    });
-    apart.filter(|word| !matches!(*word, "" | "-")).collect()
-}
 
 pub(super) fn is_anchor_command(text: &str) -> bool {
     let words = words(text);

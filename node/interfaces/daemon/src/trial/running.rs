@@ -309,14 +309,14 @@ mod tests {
     fn of_another_capstan_nothing_is_taken_that_signs_or_sends() {
         let text = "data_dir = '/var/lib/capstan'\nnetwork.name = 'hoodi'\nbeacon.urls = ['http://a:1']\nexecution.urls = ['http://b:1']\n\
             operator.key_file = 'operator.json'\np2p.key_file = 'network.key'\nevents.subscribers_file = 'hooks.toml'\n\
-            standby.etcd_urls = ['http://c:1']\nsigner.socket = 's'\ndkg.enabled = true\nproposals.gas_limit = 5\n\
-            proposals.gloas_gas_limit = 6\n\
+            standby.etcd_urls = ['http://c:1']\nsigner.socket = 's'\ndkg.enabled = true\nproposals.gas_limit = 50000000\n\
+            proposals.gloas_gas_limit = 60000000\n\
             traces.urls = ['http://d:1']";
         let node = RunningNode::parse(text, Path::new("/etc/capstan")).unwrap();
         let config = config(&node, &[]).unwrap();
         assert!(node.client == Client::Capstan && node.folders.contains(&"/var/lib/capstan".into()));
-        assert_eq!((config.events.subscribers_file, config.proposals.gas_limit), (None, Some(5)));
-        assert_eq!(config.proposals.gloas_gas_limit, Some(6));
+        assert_eq!((config.events.subscribers_file, config.proposals.gas_limit), (None, Some(50_000_000)));
+        assert_eq!(config.proposals.gloas_gas_limit, Some(60_000_000));
         assert!(config.operator.key_file.is_none() && !config.standby.is_on() && !config.dkg.enabled);
         assert_eq!(config.p2p.key_file.to_str(), Some("/trial/network.key"));
         assert!(config.traces.urls.is_empty());

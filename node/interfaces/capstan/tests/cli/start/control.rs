@@ -86,7 +86,7 @@ fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
     );
     place.write("hooks.toml", &format!("[[webhook]]\n{hook}\ntypes = ['validator.slashed']"), 0o600);
     place.write("secret", &"QUJD".repeat(11), 0o644);
-    let rule = format!("[[proposals.owners]]\nowner = '0x{}'\ngas_limit = 60", "ab".repeat(20));
+    let rule = format!("[[proposals.owners]]\nowner = '0x{}'\ngas_limit = 6000000", "ab".repeat(20));
     let config = config.replace("[api]\nlisten", "[api]\nlisten = '0.0.0.0'\n# listen");
     let more = format!(
         "[events]\nsubscribers_file = 'hooks.toml'\n[proposals]\ndelay_ms = 900\ngloas_delay_ms = 1\n{rule}"

@@ -13,11 +13,20 @@ use crate::errors;
 const SHARED_SETTINGS: [(&str, &str); 2] =
     [("MinBid", "min_bid_gwei"), ("BuilderBoostFactor", "builder_boost_factor")];
 
+/// What becomes of an entry without `MaxExecutionPayment`, which the Go node takes for 0.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unstated {
+    /// For an import, at which somebody is there to choose.
+    Refused,
+    /// For a node that reads the Go node's file at each start.
+    Zero,
+}
+
 /// Takes the block into `[proposals]`.
 ///
 /// # Errors
 /// An entry lacks a key that Capstan requires.
-pub(super) fn take(go: &mut GoSettings, config: &mut Table) -> anyhow::Result<()> {
+pub(super) fn take(go: &mut GoSettings, config: &mut Table, unstated: Unstated) -> anyhow::Result<()> {
     for (theirs, ours) in SHARED_SETTINGS {
         if let Some(text) = go.take_path(&format!("Builders.{theirs}")) {
             set(config, &format!("proposals.{ours}"), number(&text));
@@ -30,11 +39,18 @@ pub(super) fn take(go: &mut GoSettings, config: &mut Table) -> anyhow::Result<()
         );
     }
     let entries = (1..).map(|place| take_entry(go, place)).take_while(|entry| !entry.is_empty());
-    let entries: Vec<_> = entries.collect();
+    let mut entries: Vec<_> = entries.collect();
+    for (place, entry) in (1..).zip(&mut entries) {
+        if unstated == Unstated::Zero && !entry.contains_key("max_execution_payment_gwei") {
+            set(entry, "max_execution_payment_gwei", 0);
+            go.warnings.push(format!(
+                "Builders.Entries.{place} has no MaxExecutionPayment, so a payment inside the block counts nothing, as in the Go node: state how far you trust it (MEV.md#keep-your-relays)"
+            ));
+        }
+    }
     let refusals: Vec<_> = (1..).zip(&entries).flat_map(|(place, entry)| what_to_add(place, entry)).collect();
     if !refusals.is_empty() {
-        let title =
-            "the Go node's builders cannot be imported; add these lines to its file, and import it again:";
+        let title = "the Go node's builders cannot be imported; add these lines to its file, and try again:";
         return Err(errors::problems(std::iter::once(title.to_owned()).chain(refusals)));
     }
     if !entries.is_empty() {

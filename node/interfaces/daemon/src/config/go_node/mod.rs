@@ -6,6 +6,10 @@ mod source;
 mod translate;
 
 pub use source::{GoSettings, Name};
+pub(super) use translate::{
+    ALWAYS_ON, NO_EQUIVALENT, NO_LEGACY_ROUNDS, VARIABLES_LEFT_OUT, advice, may_bear_on_duties,
+    settings_with_its_defaults, value_for,
+};
 pub use translate::{instead, set, settings};
 
 /// The beacon node URLs; always present.
@@ -20,6 +24,8 @@ pub const PASSWORD_FILE: Name = ("KeyStore.PasswordFile", "PASSWORD_FILE");
 pub const OPERATOR_KEY: Name = ("OperatorPrivateKey", "OPERATOR_KEY");
 /// The network key itself.
 pub const NETWORK_KEY: Name = ("NetworkPrivateKey", "NETWORK_PRIVATE_KEY");
+/// A second YAML file, which the Makefile in the Go node's image passes to it.
+pub const SHARE_CONFIG: Name = ("", "SHARE_CONFIG");
 
 /// Each imported Go node setting, with its Capstan key.
 fn counterparts() -> impl Iterator<Item = (Name, &'static str)> {
@@ -47,6 +53,13 @@ pub(super) fn key_named(path: &str) -> Option<&'static str> {
     counterparts()
         .find(|((path, variable), _)| name == last(path) || name == last(variable))
         .map(|(_, key)| key)
+}
+
+/// Whether `name` is a variable of the Go node's that is imported, or that bears on duties.
+#[must_use]
+pub fn is_its_variable(name: &str) -> bool {
+    let imported = counterparts().map(|((_, variable), _)| variable).chain([SHARE_CONFIG.1]);
+    !name.is_empty() && imported.chain(VARIABLES_LEFT_OUT).any(|variable| variable == name)
 }
 
 /// Whether `text` is the Go node's YAML or environment file.

@@ -7,7 +7,7 @@ use yaml_rust2::scanner::TScalarStyle;
 use zeroize::Zeroizing;
 
 use super::counterpart;
-use crate::config::spelling::uncommented;
+use crate::config::spelling::{uncommented, word};
 use crate::errors::usage;
 
 /// A setting's path in YAML, and its variable if it has one.
@@ -72,19 +72,32 @@ impl GoSettings {
         Self::from_yaml(&with_plain_spaces(text))
     }
 
-    /// Removes a setting.
+    /// Adds a second file's settings. Those that are here already win.
+    pub fn fill_from(&mut self, mut lower: Self) {
+        lower.values.append(&mut self.values);
+        self.values = lower.values;
+        self.warnings.extend(lower.warnings);
+    }
+
+    /// Removes a setting. As in the Go node, its variable wins over YAML.
     pub fn take(&mut self, (path, variable): Name) -> Option<Zeroizing<String>> {
-        self.take_path(path).or_else(|| self.values.remove(variable))
+        let in_yaml = self.take_path(path);
+        self.values.remove(variable).or(in_yaml)
     }
 
     /// Removes a YAML-only setting, such as `Builders.Entries.1.URL`.
-    pub(super) fn take_path(&mut self, path: &str) -> Option<Zeroizing<String>> {
+    pub(in crate::config) fn take_path(&mut self, path: &str) -> Option<Zeroizing<String>> {
         self.values.remove(path)
     }
 
     /// Remaining settings.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
+    }
+
+    /// Remaining settings that are not turned off.
+    pub(in crate::config) fn names_in_use(&self) -> impl Iterator<Item = &str> {
+        self.values.iter().filter(|(_, value)| word(value) != "false").map(|(name, _)| name.as_str())
     }
 
     fn from_variables(text: &str) -> anyhow::Result<Self> {

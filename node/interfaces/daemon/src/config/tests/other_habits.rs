@@ -56,7 +56,7 @@ fn other_spellings_give_the_same_configuration() {
             assert_eq!(with(key, other), Ok(with(key, clean).unwrap()), "{key} = {other}");
         }
     }
-    for urls in ["http://me:a${b@node", "http://node:5052,https://spare/${KEY}"] {
+    for urls in ["http://me:a${b@node", "http://me:a<b>c@node"] {
         with("beacon.urls", urls).unwrap();
     }
 }
@@ -180,7 +180,7 @@ fn of_a_go_setting_that_is_given_twice_the_last_counts_with_a_warning() {
 #[test]
 fn values_are_read_as_other_tools_hand_them_out() {
     for (key, clean, other) in [
-        ("beacon.urls", "http://a:1 http://u:p@b:2", "http://a:1;u:p@b:2"),
+        ("beacon.urls", "http://a:1 http://u:p@b:2", "a:1;http://u:p@b:2"),
         ("beacon.urls", "http://me:a%2Fb%2Cc@a:5052/?ids=1%2C2", "me:a%2Fb%2Cc@a:5052/?ids=1%2C2"),
         ("proposals.gas_limit", "36000000", "3.6e+07"),
         ("signer.web3signer_url", "http://localhost:9000", "localhost:9000"),
@@ -213,6 +213,7 @@ fn a_refusal_names_the_cause() {
         ("execution.urls", "https://me:12#secret@b", "percent-encode"),
         ("beacon.urls", "http://me:4711,secret@b:5052", "percent-encode"),
         ("proposals.delay_ms", "18446744073709551615s 1000ms", "a number"),
+        ("beacon.urls", "http://me:12,ab:cd@b:5052", "percent-encode"),
         ("beacon.urls", "https://a/?ids=1,2", "percent-encode"),
         ("beacon.urls", "http://:5052", "host is missing"),
         ("execution.urls", "/data/geth.ipc", "IPC"),
@@ -246,6 +247,10 @@ fn toml_changes_no_text_in_silence() {
         assert_eq!(quoted.config.proposals.graffiti, typed);
     }
     assert!(problems(&with("builders = [{ url = 'https://a', auth_data = 0x1234 }]")).contains("in quotes"));
+    for typed in ["18446744073709551615", "0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed"] {
+        let told = problems(&with(&format!("graffiti = '{typed}'\nowners = [{{ owner = {typed} }}]")));
+        assert!(told.contains("line 16") && told.contains("in quotes") && !told.contains(typed), "{told}");
+    }
     assert!(problems(&with("data_dir = 'x'")).contains("did you mean data_dir?"));
 }
 
@@ -253,13 +258,10 @@ fn toml_changes_no_text_in_silence() {
 fn what_was_hardly_meant_is_warned_of() {
     let dir = tempfile::tempdir().unwrap();
     for (name, text, told) in [
-        ("CAPSTAN__BEACON__URLS", "http://a:1,https://b/$KEY", "beacon.urls[1] seems to hold"),
-        ("CAPSTAN__BEACON__URLS", "https://b/<API-KEY>", "unexpanded"),
-        ("CAPSTAN__BEACON__URLS", "https://b/secret\u{200b}", "invisible"),
+        ("CAPSTAN__BEACON__URLS", "http://a:1,https://me:$KEY@b", "beacon.urls[1] seems to hold"),
         ("CAPSTAN__BEACON__URLS", "b:443/secret", "begin it with https://"),
-        ("CAPSTAN__PROPOSALS__GAS_LIMIT", "60", "in gas"),
-        ("CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT", "200", "in gas"),
-        ("CAPSTAN__PROPOSALS__MIN_BID_GWEI", "50000000000000000", "not in wei"),
+        ("CAPSTAN__PROPOSALS__GAS_LIMIT", "6000000", "in gas"),
+        ("CAPSTAN__PROPOSALS__GLOAS_GAS_LIMIT", "2000000", "in gas"),
         (
             "CAPSTAN__PROPOSALS__BUILDERS",
             "{ url = 'https://b.example/secret', max_execution_payment_gwei = 50000000000000000 }",
@@ -276,7 +278,6 @@ fn what_was_hardly_meant_is_warned_of() {
             "",
         ),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "ours # 32 bytes", "a comment"),
-        ("CAPSTAN__P2P__EXTERNAL_ADDRESS", "auto", "leave it unset"),
         ("capstan__safety__doppelganger", "true", "is ignored"),
         ("CAPSTAN__BEACON__URLS", "https://me:pa$word@b", ""),
         ("CAPSTAN__PROPOSALS__GRAFFITI", "$ETH #1", ""),
@@ -313,21 +314,4 @@ fn the_go_nodes_values_mean_what_they_mean_there() {
     let cut = go_node::GoSettings::parse(r#"GRAFFITI="a \"b\"""#);
     assert!(cut.is_err_and(|error| error.to_string().contains("closing quote")));
     assert!(go_node::instead("ssv.network").contains("letter case"));
-}
-
-#[test]
-fn the_values_of_eth_docker_keep_their_meaning() {
-    let dir = tempfile::tempdir().unwrap();
-    let read = |factor: &str, ipv6: &str| {
-        let environment = vec![
-            variable("CAPSTAN__PROPOSALS__BUILDER_BOOST_FACTOR", &format!("eth-docker:{factor}")),
-            variable("CAPSTAN__P2P__LISTEN_IPV6", &format!("eth-docker:{ipv6}")),
-        ];
-        let config = load(&Layers { environment, ..layers(dir.path(), FILE) }).unwrap().config;
-        (config.proposals.builder_boost_factor, config.p2p.listen_ipv6.is_some())
-    };
-    assert_eq!(
-        [read("", "false"), read("90", ""), read("100", "true")],
-        [(100, false), (90, false), (u64::MAX, true)]
-    );
 }
