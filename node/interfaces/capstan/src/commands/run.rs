@@ -204,7 +204,7 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
         let why = text::read(file, MAX_HALT_FILE)
             .map_or_else(|error| format!("not known ({error})"), |why| why.to_string());
         let halted = format!(
-            "not starting after exit code 3: fix its cause, then remove {shown} (under Kubernetes, delete the pod; with Compose, recreate the container). The cause: {why}"
+            "not starting after exit code 3: fix its cause, then remove {shown} (if it is in /tmp: under Kubernetes, delete the pod; with Compose, recreate the container). The cause: {why}"
         );
         if !args.wait_while_halted {
             return Err(decide(halted));

@@ -219,5 +219,7 @@ fn commands_on_a_stopped_node_keep_their_exit_codes_and_fields() {
         nowhere()
     );
     place.write("go.yaml", &go_node, 0o600);
+    let anchor = "anchor node --network hoodi --key-file operator.json --password-file operator.pass";
+    place.write("anchor.sh", anchor, 0o600);
     calls::check("stopped", &place, &[("$CONFIG", CONFIG), ("$DATA", DATA), ("$NOWHERE", nowhere())]);
 }
