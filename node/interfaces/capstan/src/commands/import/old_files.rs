@@ -124,14 +124,13 @@ fn with_eth_docker(mut node: OldNode, variables: EnvFile<'_>) -> Result<OldNode>
         ("EPBS_MIN_BID", "proposals.min_bid_gwei"),
         ("EPBS_BUILDER_URLS", "proposals.builders"),
     ] {
-        match (general.get(key), node.get(key)) {
-            (Some(_), Some(_)) => {
-                drop(node.left_out.insert(name.to_owned(), "the old node has its own value"))
-            }
-            (Some(_), None) if name == "EPBS_BUILDER_URLS" => {
-                node.warnings.push(eth_docker::UNTRUSTED.to_owned())
-            }
-            (Some(_) | None, _) => {}
+        if general.get(key).is_none() {
+            continue;
+        }
+        if node.get(key).is_some() {
+            node.left_out.insert(name.to_owned(), "the old node has its own value");
+        } else if name == "EPBS_BUILDER_URLS" {
+            node.warnings.push(eth_docker::UNTRUSTED.to_owned());
         }
     }
     if !variables.get("MEV_BUILD_FACTOR").is_empty() {
