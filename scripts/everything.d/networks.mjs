@@ -36,7 +36,9 @@ const EXTRAS = {
   large: { option: "--geth" },
   lighthouse: { option: "--geth", reads: ["deploy/alerts.yml"] },
   monitoring: { option: "--browser", reads: ["deploy/alerts.yml", "deploy/grafana", "scripts/page.d"] },
+  podman: { option: "--podman", reads: ["deploy/compose", "deploy/eth-docker", "deploy/ssv-stack", "deploy/alerts.yml", "deploy/manual/INSTALL.md", "deploy/manual/INSTALLERS.md", "scripts/netns.d/relay.mjs"] },
   prysm: { option: "--geth", reads: ["deploy/alerts.yml"] },
+  "pool-script": { reads: ["deploy/manual/POOLS.md"] },
   signer: { reads: SIGNER_PAGES },
   standby: { reads: ["deploy/alerts.yml"] },
 };
