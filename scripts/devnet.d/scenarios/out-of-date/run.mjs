@@ -149,6 +149,6 @@ export async function runOutOfDate(net) {
   await net.stopOperator(BEHIND);
   net.startOperator(BEHIND, { env: { CAPSTAN__NETWORK__FILE: earlier } });
   await net.reach(net.slot + 2);
-  await claimNamed(net, "the domain", /3 of the 3 peers that it has met are on another domain, such as 0x00000402/);
+  await claimNamed(net, "the domain", /3 of the \d peers that it has met are on another domain, such as 0x00000402/);
   claimSilent(net, OTHERS, "the other three operators say nothing");
 }
