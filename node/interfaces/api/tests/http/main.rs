@@ -5,6 +5,7 @@
 mod bad_day;
 mod contract;
 mod ports;
+mod description;
 mod reference;
 
 use std::sync::Arc;
@@ -50,7 +51,7 @@ fn safety() -> Safety {
         blocks_with_other_fee_recipient: 5,
         wrong_blocks: vec![api::WrongBlocks { leader: 4, flaw: "unpaid".to_owned(), count: 2 }],
         brake: api::SlashingBrake {
-            release: Some(api::BrakeRelease::Manual),
+            release: api::BrakeRelease::Manual.into(),
             stopped: vec![api::StoppedOwner {
                 owner: "0x0a".to_owned(),
                 slashed: vec!["0x07".to_owned()],
@@ -69,7 +70,7 @@ fn fork() -> Fork {
         epoch: 500_000,
         begins_at: 1_798_824_023,
         date: "Fri, 01 Jan 2027 17:20:23 GMT".to_owned(),
-        problem: "unknown".to_owned(),
+        problem: "unknown".into(),
         detail: "upgrade".to_owned(),
         is_urgent: true,
     }
@@ -111,7 +112,7 @@ impl NodeView for Node {
         let validator = |number: u64| Validator {
             public_key: format!("0x0{number}ab"),
             index: Some(number + 100),
-            state: if number == 3 { "share_unusable" } else { "ready" }.to_owned(),
+            state: if number == 3 { "share_unusable" } else { "ready" }.into(),
             ..Validator::default()
         };
         (1..=5).rev().map(validator).collect()
@@ -175,7 +176,7 @@ impl NodeView for Node {
         let peer = Peer {
             id: "16Uiu2HAm4Ms862Gnqafssgvik4JJ1LuqWMcKNipq4nm2UaoLRbeP".into(),
             direction: Some("inbound".into()),
-            state: "disconnected: bad_score".into(),
+            state: api::PeerState::Disconnected("bad_score".into()),
             score: Some(-16_000.0),
             rejected: 20,
             last_rejection: Some("SignatureVerification".into()),
@@ -187,7 +188,7 @@ impl NodeView for Node {
             address: Some(format!("/ip4/127.0.0.{number}/tcp/1")),
             node_version: Some("v2.3.7".into()),
             direction: Some(if number == 1 { "inbound" } else { "outbound" }.into()),
-            state: "connected".into(),
+            state: api::PeerState::Connected,
             subnets: vec![0, 9, 127],
             mesh: if number == 3 { Vec::new() } else { vec![9] },
             ..Peer::default()

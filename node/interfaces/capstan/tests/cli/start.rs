@@ -9,6 +9,7 @@ mod credentials;
 mod deafness;
 mod events;
 mod fork_dates;
+mod generated_clients;
 mod journal;
 mod new_hoodi;
 mod process;

@@ -65,7 +65,7 @@ impl Place {
     }
 
     pub fn run(&self, args: &[&str]) -> Ended {
-        Ended::of(self.command(args).output().unwrap())
+        Ended::run(&mut self.command(args))
     }
 
     /// Runs a command that must succeed, with `--json`, and reads its result.
@@ -83,6 +83,14 @@ impl Place {
 }
 
 impl Ended {
+    /// Runs the binary. What it prints with `--json` must fit the published schema.
+    #[track_caller]
+    pub fn run(command: &mut Command) -> Self {
+        let ended = Self::of(command.output().unwrap());
+        crate::schemas::assert_fits(command, &ended.stdout);
+        ended
+    }
+
     pub fn of(output: Output) -> Self {
         Self {
             code: output.status.code().unwrap(),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use api_client::ErrorCode;
 use capstan::cli::Cli;
 use clap::CommandFactory;
 use daemon::config::{KEYS, Key, Kind};
@@ -40,6 +41,26 @@ fn the_page_of_commands_is_the_one_of_the_program() {
     let lines = command_lines(&Cli::command(), "");
     let intro = "`capstan COMMAND --help` and `man capstan-COMMAND` have the flags and examples. `--json` makes the output JSON.";
     hold("COMMANDS.md", &format!("# Commands\n\n{NOTICE}\n\n{intro}\n\n{lines}"));
+}
+
+/// The table of the codes that are retryable, or of the others.
+fn code_table(is_retryable: bool) -> String {
+    let codes = ErrorCode::ALL.iter().filter(|code| code.is_retryable() == is_retryable);
+    let rows: String = codes.map(|code| format!("| `{}` | {} |\n", code.name(), code.meaning())).collect();
+    format!("| `code` | Meaning |\n|---|---|\n{rows}")
+}
+
+#[test]
+fn the_page_of_errors_ends_with_every_code() {
+    let page = include_str!("../../../../../deploy/manual/ERRORS.md");
+    let (guide, _) = page.split_once("<!--").unwrap();
+    let notice = NOTICE.replace("Generated", "The rest is generated");
+    let retryable = code_table(true);
+    let others = code_table(false);
+    hold(
+        "ERRORS.md",
+        &format!("{guide}{notice}\n\n### Retryable\n\n{retryable}\n### Not retryable\n\n{others}"),
+    );
 }
 
 /// Returns the doc comment of each field of the configuration, by the setting's path. The doc comment of a

@@ -38,11 +38,11 @@ pub struct BeaconFailure {
 
 impl BeaconFailure {
     /// A failure that may pass.
-    pub(crate) fn new(why: impl ToString) -> Self {
+    pub(crate) fn new(why: impl std::fmt::Display) -> Self {
         Self::with_code(ErrorCode::BeaconNodeUnavailable, why)
     }
 
-    pub(crate) fn with_code(code: ErrorCode, why: impl ToString) -> Self {
+    pub(crate) fn with_code(code: ErrorCode, why: impl std::fmt::Display) -> Self {
         Self { code, why: why.to_string() }
     }
 

@@ -117,7 +117,7 @@ fn validators(set: &ValidatorSet, beacon: &BeaconChain, query: &str) -> Value {
         Some(api::Validator {
             public_key: key.to_string(),
             owner: Some(format!("{:#x}", row.owner)),
-            state: state.to_owned(),
+            state: serde_json::from_value(state.into()).unwrap(),
             on_beacon_chain: Some(staked.is_some()),
             index: staked.map(|_| beacon.state().index(key)),
             ..Default::default()
