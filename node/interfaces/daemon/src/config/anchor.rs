@@ -87,7 +87,7 @@ impl<'a> Flags<'a> {
     pub fn parse(text: &'a str) -> anyhow::Result<Self> {
         let mut flags = BTreeMap::<_, Vec<_>>::new();
         let words = words(text);
-        // Flags before `node` may be another program's, such as Docker's, whose `-d` and `-t` are Anchor's too.
+        // Before `node`, a `-d` or `-t` may be Docker's.
         let own = words.iter().position(|word| *word == "node").unwrap_or(0);
         let long = |(at, word): (usize, &&'a str)| match *word {
             "-d" if at >= own => "--data-dir",
