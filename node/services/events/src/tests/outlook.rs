@@ -1,6 +1,6 @@
 //! A runway that is about to fall is reported once for each cause.
 
-use types::OperatorId;
+use types::{Address, OperatorId};
 
 use super::schemas::schema_problem;
 use super::*;
