@@ -146,7 +146,7 @@ const SLICES = {
   alerts: [network("monitoring", 13), network("causes", 14)],
   clients: [network("clients", 5)],
   newcomer: [network("newcomer", 12)],
-  podman: [{ ...network("podman", 14), ...FROM_PACKAGES }],
+  podman: [{ ...network("podman", 16), ...FROM_PACKAGES }],
   manual: [network("manual", 8)],
   peers: [network("peers", 4), network("out-of-date", 5)],
   streams: [network("events", 14), network("traces", 9)],

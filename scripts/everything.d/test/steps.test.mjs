@@ -77,7 +77,7 @@ test("a change of code, of a dependency or of a page's commands voids the steps 
   for (const { name } of STEPS.filter(({ slice }) => slice === RELEASE || slice.startsWith("simulator"))) assert.ok(afterVault.includes(name), name);
   assert.ok(!afterVault.includes("bench-committee-fast-arithmetic") && !staleAfter("node/interfaces/api/src/lib.rs").includes("simulator-1"));
   assert.equal(staleAfter("Cargo.lock", (text) => text.replace(/(name = "blst"\nversion = ")/, "$11")).length, STEPS.length);
-  assert.deepEqual(staleAfter("deploy/manual/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install", "manual"]);
+  assert.deepEqual(staleAfter("deploy/manual/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install", "podman", "manual"]);
   assert.deepEqual(staleAfter("deploy/manual/BACKUP.md", (text) => text.replace("\n## ", "\n## Not ")), ["install", "manual"]);
   assert.deepEqual(staleAfter("scripts/devnet.d/scenarios/kills/run.mjs"), ["kills"]);
 });
