@@ -47,13 +47,14 @@ fn problems(cluster: &Cluster) -> Vec<String> {
     if cluster.liquidated {
         return vec!["liquidated".to_owned()];
     }
+    let bound = if cluster.is_upper_bound { "at most " } else { "" };
     let runway = cluster.runway_days.filter(|days| *days < LOW_RUNWAY_DAYS);
-    let mut found = Vec::from_iter(runway.map(|days| format!("{} of runway", plural(days, "day"))));
+    let mut found = Vec::from_iter(runway.map(|days| format!("{bound}{} of runway", plural(days, "day"))));
     if let Some(ether) = cluster.unreported_ether().filter(|ether| *ether > 0 && runway.is_some()) {
         found.push(format!("includes {ether} ETH that the oracles have not reported yet"));
     }
     if let Some(days) = cluster.runway_days_at_declared_fees {
-        found.push(format!("{} at declared fees", plural(days, "day")));
+        found.push(format!("{bound}{} at declared fees", plural(days, "day")));
     }
     if let Some(problem) = &cluster.stake_problem {
         found.push(format!("cannot read the effective balance, so the runway may be shorter: {problem}"));
@@ -173,6 +174,10 @@ mod tests {
         assert_eq!(problems(&growing), [""; 0]);
         for (cluster, words) in [
             (Cluster { runway_days: Some(0), ..growing.clone() }, "includes 2016 ETH"),
+            (
+                Cluster { runway_days: Some(9), is_upper_bound: true, ..growing.clone() },
+                "at most 9 days of runway",
+            ),
             (
                 Cluster { runway_days_at_declared_fees: Some(280), ..growing.clone() },
                 "280 days at declared fees",
