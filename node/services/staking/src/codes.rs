@@ -104,7 +104,8 @@ impl ChainError {
                 ErrorCode::CheckpointUnusable
             }
             Self::Layout(error) => error.code(),
-            Self::OutOfDate(_) | Self::MaybeOutOfDate { .. } => ErrorCode::OutOfDate,
+            Self::OutOfDate(_) => ErrorCode::OutOfDate,
+            Self::MaybeOutOfDate { cause, .. } => *cause,
             Self::UnknownOperator { .. }
             | Self::UnlistedOperator { .. }
             | Self::RemovedOperator { .. }

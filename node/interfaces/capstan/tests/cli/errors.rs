@@ -92,6 +92,8 @@ fn files_passwords_and_ports_have_their_codes() {
     place.write("mistyped.toml", "[beacon]\nurl = 1\n", 0o600);
     assert_error(&run(&place, "run --config mistyped.toml --json"), "invalid_configuration", false);
 
+    assert_error(&run(&place, "checkpoint write --config capstan.toml --out new --json"), "not_synced", true);
+
     let taken = std::net::TcpListener::bind((place.address, 26000)).unwrap();
     assert_error(&run(&place, "run --config capstan.toml --json"), "address_in_use", true);
     drop(taken);

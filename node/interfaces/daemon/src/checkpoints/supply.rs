@@ -282,10 +282,11 @@ pub async fn write(
     let rules = crate::setup::rules(config)?;
     let archive = Archive::read_only(&config.data_dir, &rules)?;
     let offered = archive.offered();
-    let block = block.or(offered.first().copied()).or(archive.newest()).ok_or(CheckpointError::NotKept)?;
-    let head = archive
-        .head(block)
-        .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
+    let not_kept = || coded(ErrorCode::NotSynced, CheckpointError::NotKept.to_string());
+    let block = block.or(offered.first().copied()).or(archive.newest()).ok_or_else(not_kept)?;
+    let head = archive.head(block).with_context(|| {
+        coded(ErrorCode::NotFound, format!("this node only serves checkpoints for blocks {offered:?}"))
+    })?;
     let urls = parse_urls("execution.urls", &config.execution.urls)?;
     let history = parse_urls("execution.history_urls", &config.execution.history_urls)?;
     // The user asked for this, so hosted clients may be queried too.

@@ -121,6 +121,8 @@ pub enum ChainError {
     MaybeOutOfDate {
         /// Why not.
         why: String,
+        /// Tells a missing beacon node from a failing one.
+        cause: crate::ErrorCode,
     },
     /// The contract would refuse, or has refused, the call.
     #[error("the registry contract rejects the call: {0}")]

@@ -132,10 +132,10 @@ impl Registry {
         }
         let claimed = self.claimed_keys(&suspects).await?;
         let keys: BTreeSet<_> = claimed.iter().map(|(_, one)| one.key).collect();
-        let not_known = |why: String| ChainError::MaybeOutOfDate { why };
-        let beacon = self.usable_beacon().map_err(|why| not_known(why.to_string()))?;
-        let staked =
-            with_stake(beacon, &Vec::from_iter(keys)).await.map_err(|why| not_known(why.to_string()))?;
+        let not_known =
+            |why: crate::Error| ChainError::MaybeOutOfDate { why: why.to_string(), cause: why.code() };
+        let beacon = self.usable_beacon().map_err(not_known)?;
+        let staked = with_stake(beacon, &Vec::from_iter(keys)).await.map_err(|why| not_known(why.into()))?;
         let proven =
             claimed.iter().filter(|(owner, one)| staked.contains(&one.key) && one.is_proven_by(*owner));
         Ok(unreadable::judge(&recent, proven.map(|(owner, one)| (one.key, *owner))))
