@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use axum::body::Bytes;
 use axum::http::StatusCode;
 use serde::de::IgnoredAny;
+use serde_json::json;
 use store::{Batch, JournalTable};
 
 use super::webhooks::key;
@@ -131,29 +132,49 @@ async fn a_receiver_that_failed_on_everything_gets_everything_in_order() {
     assert_eq!(mended.accepted(), journal.ids());
 }
 
+/// Stores a subscriber whose cursor is after `last`, as the release before events were set aside did.
+fn batch_with_cursor(last: &Event) -> Batch<JournalTable> {
+    let progress = json!({
+        "cursor": last.cursor, "delivered": 0, "left_out": 0, "dead_letters": 0, "acknowledged": 0,
+    });
+    let mut batch = Batch::new();
+    batch.put(JournalTable::Cursors, "one", progress.to_string());
+    batch
+}
+
+/// As many events set aside as there can be, and three more. One commit makes it quick.
+fn at_the_bound() -> Journal {
+    let journal = Journal::new();
+    journal.append(u64::try_from(MAX_SET_ASIDE).unwrap() + 3);
+    let events = journal.all();
+    let mut batch = batch_with_cursor(&events[MAX_SET_ASIDE - 1]);
+    for event in &events[..MAX_SET_ASIDE] {
+        let row = json!({ "event": event, "attempts": { "failures": 1, "refusals": 0, "faults": 1 } });
+        let key = [b"one/".as_slice(), &event.cursor.sequence.to_be_bytes()].concat();
+        batch.put(JournalTable::Cursors, key, row.to_string());
+    }
+    journal.log.transact_with(batch, |_| Ok(())).unwrap();
+    journal
+}
+
 #[tokio::test]
-async fn at_the_bound_the_oldest_becomes_a_dead_letter_only_if_the_receiver_accepts_others() {
-    for takes_second in [true, false] {
-        let journal = Journal::new();
-        journal.append(u64::try_from(MAX_SET_ASIDE).unwrap() + 3);
+async fn at_the_bound_the_oldest_becomes_a_dead_letter_only_if_the_receiver_accepts_a_later_one() {
+    for takes_next in [true, false] {
+        let journal = at_the_bound();
         let mut refused = journal.ids();
         let last = refused.pop().unwrap();
-        if takes_second {
-            refused.remove(1);
+        let next = refused[MAX_SET_ASIDE].clone();
+        if takes_next {
+            refused.remove(MAX_SET_ASIDE);
         }
         let receiver = Picky::refusing(&refused, 500).await;
         let deliveries = receiver.deliveries(&journal, |_| ());
-        let last_to_fit = &refused[MAX_SET_ASIDE - 1];
-        let asked_since =
-            || receiver.asked.lock().unwrap().iter().skip_while(|id| *id != last_to_fit).count();
-        let is_over = |all: &[SubscriberStatus]| all[0].delivered == 2 || !takes_second && asked_since() > 20;
-        while_delivering(&deliveries, until(&deliveries, is_over)).await;
-        assert_eq!(
-            journal.log.rows::<IgnoredAny>(JournalTable::Cursors, "one/").unwrap().len(),
-            MAX_SET_ASIDE
-        );
-        assert_eq!(deliveries.status().subscribers[0].dead_letters, u64::from(takes_second));
-        assert_eq!(receiver.asked().contains(&last), takes_second);
+        let is_stuck = || receiver.asked().iter().filter(|id| **id == next).count() > 4;
+        while_delivering(&deliveries, until(&deliveries, |all| all[0].delivered == 2 || is_stuck())).await;
+        let stored = journal.log.rows::<IgnoredAny>(JournalTable::Cursors, "one/").unwrap();
+        assert_eq!(stored.len(), MAX_SET_ASIDE);
+        assert_eq!(deliveries.status().subscribers[0].dead_letters, u64::from(takes_next));
+        assert_eq!(receiver.asked().contains(&last), takes_next);
     }
 }
 
@@ -161,15 +182,9 @@ async fn at_the_bound_the_oldest_becomes_a_dead_letter_only_if_the_receiver_acce
 async fn the_progress_of_an_earlier_release_is_continued() {
     let journal = Journal::new();
     journal.append(2);
-    let cursor = journal.all()[0].cursor;
-    let stored = format!(
-        r#"{{"cursor":"{cursor}","delivered":1,"left_out":0,"dead_letters":0,"acknowledged":0,"acknowledged_id":null}}"#
-    );
-    let mut batch = Batch::new();
-    batch.put(JournalTable::Cursors, "one", stored);
-    journal.log.transact_with(batch, |_| Ok(())).unwrap();
+    journal.log.transact_with(batch_with_cursor(&journal.all()[0]), |_| Ok(())).unwrap();
     let receiver = Picky::refusing(&[], 500).await;
     let deliveries = receiver.deliveries(&journal, |_| ());
-    while_delivering(&deliveries, until(&deliveries, |all| all[0].delivered == 2)).await;
+    while_delivering(&deliveries, until(&deliveries, |all| all[0].backlog == 0)).await;
     assert_eq!(receiver.accepted(), journal.ids()[1..]);
 }

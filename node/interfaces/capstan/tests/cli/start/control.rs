@@ -108,7 +108,7 @@ fn a_reload_gives_the_warnings_of_a_start_and_says_whom_a_rule_covers() {
     while node.status()["registry"]["block_time"].is_null() {
         std::thread::sleep(std::time::Duration::from_millis(50));
     }
-    assert!(command(&place, &["reload"]).stdout.contains("gas_limit=60 (0 validators)"));
+    assert!(command(&place, &["reload"]).stdout.contains("gas_limit=6000000 (0 validators)"));
     assert_eq!(node.status()["owner_rules"][0]["validators"], 0);
 
     place.write("capstan.toml", &format!("{config}{more}\nbuilders = ['https://relay.example']"), 0o600);
