@@ -38,8 +38,8 @@ async fn an_error_has_a_code_and_says_whether_to_try_again() {
     }
 }
 
-/// Of two types with one name, `schemars` numbers the second that it meets. So a new type can take the name of
-/// an old one, and change every generated client.
+/// Of two types with one name, `schemars` numbers the second that it meets. So a new type can take the name
+/// of an old one, and change every generated client.
 #[tokio::test]
 async fn no_schema_takes_the_name_of_another() {
     let document = document().await;
