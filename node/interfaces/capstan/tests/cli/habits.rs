@@ -135,7 +135,9 @@ impl Leaf {
         for arg in chosen {
             line.extend(arg.get_long().map(|long| format!("--{long}")));
             let id = if value_name(arg) == "ID=FILE" { "1=" } else { "" };
-            let value = if arg.get_id() == missing { MISSING } else { sample(arg) };
+            let is_anchors = self.name() == "import anchor" && arg.get_id() == "file";
+            let usable = if is_anchors { "anchor.sh" } else { sample(arg) };
+            let value = if arg.get_id() == missing { MISSING } else { usable };
             line.extend(arg.get_action().takes_values().then(|| format!("{id}{value}")));
         }
         line
@@ -172,6 +174,7 @@ fn place() -> Place {
         ("operators.json", &operators.to_string()),
         ("keyshares.json", r#"{ "version": "v1.1.0", "shares": [] }"#),
         ("node.yaml", &go_node),
+        ("anchor.sh", "anchor node --network hoodi"),
     ] {
         place.write(name, text, 0o600);
     }
