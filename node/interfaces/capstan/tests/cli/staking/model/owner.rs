@@ -248,7 +248,7 @@ impl World {
         let text = serde_json::to_string(&report).unwrap();
         let named = text
             .split_once("has a runway of ")
-            .map(|(_, rest)| rest.split(' ').next().unwrap().parse().unwrap());
+            .map(|(_, rest)| rest.trim_start_matches("at most ").split(' ').next().unwrap().parse().unwrap());
         assert!(named.is_some() || report.ready != staking::Answer::Yes, "a yes names no runway: {text}");
         (report, named.unwrap_or(0).max(question.days.into()))
     }
