@@ -148,10 +148,11 @@ const SLICES = {
   newcomer: [network("newcomer", 12)],
   podman: [{ ...network("podman", 16), ...FROM_PACKAGES }],
   manual: [network("manual", 8)],
-  peers: [network("peers", 4), network("out-of-date", 5)],
+  peers: [network("peers", 4)],
+  "out-of-date": [network("out-of-date", 6)],
   streams: [network("events", 14), network("traces", 9)],
   money: [network("income", 15)],
-  pools: [network("pool", 6), network("pool-script", 7), network("large", 4)],
+  pools: [network("pool", 6), network("pool-script", 11), network("large", 4)],
   check: [network("check", 35, [])],
   timing: [network("slow", 17), network("dead-leader", 8)],
   go: [
