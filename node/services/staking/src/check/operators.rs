@@ -1,4 +1,5 @@
-//! Checks that each operator runs and, if its own node can be asked, that it is synced and can use its shares.
+//! Checks that each operator runs and, if its own node can be asked, that it is synced and can use its
+//! shares.
 
 use std::collections::BTreeMap;
 

@@ -99,7 +99,7 @@ fn ready_says_from_a_checkpoint_what_it_says_from_all_logs() {
         chain.url.clone_from(&whole);
     };
     let (keys, by) = ("--keyshares keys", "--signer-key-file owner");
-    same(&format!("validator register {keys} --days 40 {by}"), 3, keys, "has a runway of 40 days");
+    same(&format!("validator register {keys} --days 40 {by}"), 3, keys, "of at most 40 days");
     let recipient = format!("account fee-recipient --recipient {OPERATOR} {by}");
     same(&recipient, 1, "--keyshares other", "shares or operators differ");
     same(&format!("cluster liquidate --operators 1,2,3,4 {by}"), 1, keys, "is liquidated");

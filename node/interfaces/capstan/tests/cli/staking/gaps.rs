@@ -49,6 +49,7 @@ fn a_validator_whose_log_is_missing_still_counts_with_its_stake() {
     chain.ok(&chain.registering(0));
     let first = chain.block();
     chain.ok(&chain.registering(1));
+    beacon.change(key(0), |one| one.live = 0..u64::MAX);
     let node = format!("--beacon-url {}", beacon.url());
     let list = format!("cluster list --owner {OWNER} {node}");
     let check = format!("cluster check --owner {OWNER} --operators 1,2,3,4 {node}");

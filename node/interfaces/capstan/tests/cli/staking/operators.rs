@@ -249,7 +249,7 @@ fn a_registration_counts_only_if_nodes_run_it() {
     world.send(STRANGER, &world.split(OWNER, [1, 6, 7, 8], OUTSIDERS.start..OUTSIDERS.start + 1));
     world.send(STRANGER, &world.split(OWNER, [2, 6, 7, 8], 5..6));
     // The key's signature, but another owner has the validator.
-    world.register(STRANGER, [3, 6, 7, 8], 0..1);
+    world.register(STRANGER, [3, 6, 7, 8], 1..2);
     world.age();
     assert_eq!(world.running(""), "yyyyuuuu");
 }

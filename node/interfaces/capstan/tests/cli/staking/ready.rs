@@ -12,7 +12,7 @@ use types::ForkVersion;
 
 use super::*;
 
-const READY: &str = "validator ready --keyshares keys --waive withdrawal";
+const READY: &str = "validator ready --keyshares keys --effective-balance 32 --waive withdrawal";
 
 /// The command ends with this code, and a check that is not a yes has this reason.
 #[track_caller]
