@@ -1,7 +1,6 @@
 // Holds what commands print against the published schemas, for the tests of the program.
 // Each line of input is a command's arguments and its documents, and is answered by a line: empty, or the misfit.
 import { existsSync, readFileSync } from "node:fs";
-import { createInterface } from "node:readline";
 import { Ajv2020 } from "ajv/dist/2020.js";
 
 const ajv = new Ajv2020({ validateFormats: false, strictTypes: false });
@@ -24,7 +23,17 @@ function misfit(args, printed) {
   return ajv.validate(name, printed) ? "" : `${name}.json: ${ajv.errorsText()}`;
 }
 
-for await (const line of createInterface({ input: process.stdin })) {
+/** `readline` would also end a line at Unicode's separators, which JSON leaves in its strings. */
+async function* lines() {
+  let rest = "";
+  for await (const piece of process.stdin.setEncoding("utf8")) {
+    const parts = (rest + piece).split("\n");
+    rest = parts.pop() ?? "";
+    yield* parts;
+  }
+}
+
+for await (const line of lines()) {
   /** @type {{ args: string[], documents: object[] }} */
   const { args, documents } = JSON.parse(line);
   const found = documents.map((printed) => misfit(args, printed)).find(Boolean);
