@@ -4,6 +4,7 @@ import globals from "globals";
 import { parser, plugin } from "typescript-eslint";
 
 export default [
+  { ignores: ["**/.venv/"] },
   js.configs.recommended,
   {
     languageOptions: { globals: globals.node },
