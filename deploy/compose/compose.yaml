@@ -18,7 +18,9 @@ services:
     pull_policy: never
     # Restarted after every end, and after a reboot. After exit code 3 it waits, unhealthy, until a person removes config/halted.
     command: [run, --config, capstan.toml, --halt-file, /etc/capstan/halted, --wait-while-halted]
-    stop_grace_period: 40s
+    # With this signal the node first waits, for up to two minutes, until it has no block to propose.
+    stop_signal: SIGUSR1
+    stop_grace_period: 160s
     # As a container's first process, a command such as `drain` would ignore Ctrl-C.
     init: true
     read_only: true

@@ -8,7 +8,9 @@ services:
     restart: unless-stopped
     # After exit code 3 the container waits, unhealthy, until a person recreates it.
     command: [run, --halt-file, /tmp/halted, --wait-while-halted]
-    stop_grace_period: 40s
+    # With this signal the node first waits, for up to two minutes, until it has no block to propose.
+    stop_signal: SIGUSR1
+    stop_grace_period: 160s
     # As a container's first process, a command such as `drain` would ignore Ctrl-C.
     init: true
     security_opt: ["no-new-privileges:true"]

@@ -13,10 +13,9 @@ mod watch;
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{Context, Result};
+use anyhow::{Result};
 use common::Reporter;
 use operator::dry_run::DryRun;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use types::OperatorId;
 
@@ -26,6 +25,7 @@ pub use self::validators::Comparison;
 pub use self::watch::{Seen, Start, Trip};
 use crate::config::{Layers, Loaded};
 use crate::control::reload::Reloader;
+use crate::control::server::ControlSignals;
 use crate::lifecycle::stop_on_signals;
 use crate::setup::Setup;
 use crate::view::View;
@@ -65,7 +65,7 @@ pub async fn run(order: &Order, layers: Layers, loaded: Loaded, out: impl Report
     let filter = logging::start(&loaded.config.log)?;
     // A signal stops the watch first, as it still has to query the node.
     let (interrupt, stop) = (stop_on_signals()?, CancellationToken::new());
-    let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
+    let signals = ControlSignals::catch()?;
     let starting = wire::begin(&loaded.config, stop.clone()).await;
     let mut setup = Setup::open(loaded.config.clone(), stop.clone(), out)?;
     let dry_run = Arc::new(DryRun::new(order.operator, setup.proposals(), order.asks_block));
@@ -78,7 +78,7 @@ pub async fn run(order: &Order, layers: Layers, loaded: Loaded, out: impl Report
         stop.cancel();
         seen
     };
-    let node = wire::run(starting, setup, reloader, hangups, |_| (1, api_client::ErrorCode::Failed));
+    let node = wire::run(starting, setup, reloader, signals, |_| (1, api_client::ErrorCode::Failed));
     let (ended, mut seen) = tokio::join!(Box::pin(node), Box::pin(watch));
     seen.failure = ended.err().map(|error| format!("{error:#}")).or(seen.failure);
     Ok(seen)

@@ -9,13 +9,12 @@ mod parts;
 use std::sync::{Arc, OnceLock};
 
 use futures::TryFutureExt;
-use tokio::signal::unix::Signal;
 use tokio_util::sync::CancellationToken;
 
 use self::parts::{Reloadable, Wiring};
 use crate::config::NodeConfig;
 use crate::control::reload::Reloader;
-use crate::control::server::{ControlServer, ExitCodeOf};
+use crate::control::server::{ControlServer, ControlSignals, ExitCodeOf};
 use crate::lifecycle::Tasks;
 use crate::ports::Ports;
 use crate::setup::Setup;
@@ -47,10 +46,10 @@ pub async fn run(
     Starting { mut tasks, ports }: Starting,
     setup: Setup,
     reloader: Reloader,
-    hangups: Signal,
+    signals: ControlSignals,
     exit_code: ExitCodeOf,
 ) -> anyhow::Result<()> {
-    match Box::pin(start_tasks(ports, setup, reloader, hangups, exit_code, &mut tasks)).await {
+    match Box::pin(start_tasks(ports, setup, reloader, signals, exit_code, &mut tasks)).await {
         Ok(()) => tasks.run().await,
         Err(error) => tasks.close(Err(error)).await,
     }
@@ -62,7 +61,7 @@ async fn start_tasks(
     ports: Ports,
     setup: Setup,
     reloader: Reloader,
-    hangups: Signal,
+    signals: ControlSignals,
     exit_code: ExitCodeOf,
     tasks: &mut Tasks,
 ) -> anyhow::Result<()> {
@@ -79,7 +78,7 @@ async fn start_tasks(
         history_at_start: opened.history_at_start,
         exit_code,
     });
-    tasks.start("control", |stop| Arc::clone(&control).run(opened.socket, hangups, stop));
+    tasks.start("control", |stop| Arc::clone(&control).run(opened.socket, signals, stop));
 
     // Signing, once the chain is known.
     let Some(spec) = setup.stop.run_until_cancelled(node.beacon.wait_for_chain()).await else {

@@ -4,7 +4,6 @@ import { connect } from "node:net";
 import { claimVotes } from "../../judge/claims.mjs";
 import { MOVER } from "../../judge/installed.mjs";
 import { epochOf } from "../../lib/beacon-api.mjs";
-import { adapt } from "../../lib/pages.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { printed } from "./installation.mjs";
@@ -89,9 +88,8 @@ export async function claimPowerCut(net, node) {
  * @param {Installation} node
  */
 export async function claimInterruptedDrain(net, node) {
-  const [drain] = node.stop.split(" && ");
   // Four epochs, whose proposers nobody knows, so it waits.
-  await node.shell(`${adapt(drain, { "--rm": "--detach --name drain" })} --slots 32`);
+  await node.shell(`docker compose run --detach --name drain ${node.service} ${node.drain} --slots 32`);
   await waitFor("drain in the node's log", async () => (await node.log()).includes(DRAINING));
   await node.shell("podman kill --signal INT drain");
   const { code, stdout } = await node.machine.attempt(node.folder, "timeout 10 podman wait drain");

@@ -37,7 +37,7 @@ function copyFiles(node) {
  */
 export async function startCompose(net, machine) {
   const keyFiles = { key: "config/operator.json", password: "config/operator.pass" };
-  const node = new Installation(machine, { folder: "deploy/compose", service: "node", user: 10_001, keyFiles, stop: command("drain"), resume: "rm config/halted" });
+  const node = new Installation(machine, { folder: "deploy/compose", service: "node", user: 10_001, keyFiles, stop: command("compose stop"), drain: "drain --config capstan.toml", resume: "rm config/halted" });
   copyFiles(node);
   const init = "docker compose run --rm node init";
   const local = `--network network.toml --beacon-url http://${CLIENTS.beacon} --execution-url http://${CLIENTS.execution}`;

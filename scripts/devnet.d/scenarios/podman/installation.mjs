@@ -35,17 +35,18 @@ export function printed(page, heading, word) {
 export class Installation {
   /**
    * `service` is the node's, `user` its user's number, and `keyFiles` are the operator key and its password in the folder.
-   * `stop` is how the manual stops it, and `resume` how it ends the wait after exit code 3.
+   * `stop` is how the manual stops it, `drain` the arguments of that command, and `resume` how it ends the wait after exit code 3.
    * @param {Machine} machine
-   * @param {{ folder: string, service: string, user: number, keyFiles: { key: string, password: string }, stop: string, resume: string }} input
+   * @param {{ folder: string, service: string, user: number, keyFiles: { key: string, password: string }, stop: string, drain: string, resume: string }} input
    */
-  constructor(machine, { folder, service, user, keyFiles, stop, resume }) {
+  constructor(machine, { folder, service, user, keyFiles, stop, drain, resume }) {
     this.machine = machine;
     this.folder = folder;
     this.service = service;
     this.user = user;
     this.keyFiles = keyFiles;
     this.stop = stop;
+    this.drain = drain;
     this.resume = resume;
   }
 

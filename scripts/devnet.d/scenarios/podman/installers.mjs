@@ -94,8 +94,8 @@ async function claimDoctor({ report }, node, commands) {
  * @param {Pick<Installation, "folder" | "user" | "keyFiles">} input
  */
 function installation(machine, input) {
-  const stop = printed(PAGE, "Stopping the container", "drain");
-  return new Installation(machine, { ...input, service: SERVICE, stop, resume: `docker compose up -d --force-recreate ${SERVICE}` });
+  const stop = printed(PAGE, "Stopping the container", "compose stop");
+  return new Installation(machine, { ...input, service: SERVICE, stop, drain: "drain", resume: `docker compose up -d --force-recreate ${SERVICE}` });
 }
 
 /**

@@ -9,6 +9,7 @@ use clap::Args;
 use common::{networks, text};
 use daemon::config::{Flag, Layers, load};
 use daemon::control::reload::Reloader;
+use daemon::control::server::ControlSignals;
 use daemon::lifecycle::stop_on_signals;
 use daemon::logging;
 use daemon::setup::Setup;
@@ -204,7 +205,7 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
         let why = text::read(file, MAX_HALT_FILE)
             .map_or_else(|error| format!("not known ({error})"), |why| why.to_string());
         let halted = format!(
-            "not starting after exit code 3: fix its cause, then remove {shown} (if it is in /tmp: under Kubernetes, delete the pod; with Compose, recreate the container). The cause: {why}"
+            "not starting after exit code 3: fix its cause, then remove {shown} (if it is in a container's /tmp, delete the pod or recreate the container). The cause: {why}"
         );
         if !args.wait_while_halted {
             return Err(decide(halted));
@@ -230,10 +231,15 @@ fn is_removed_before_a_stop(file: &Path) -> anyhow::Result<bool> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("cannot start the async runtime")?.block_on(async {
         let stop = stop_on_signals()?;
-        while file.exists() && !stop.is_cancelled() {
-            stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await;
+        let mut drains = signal(SignalKind::user_defined1()).context("cannot install signal handlers")?;
+        while file.exists() {
+            tokio::select! {
+                () = stop.cancelled() => return Ok(false),
+                _ = drains.recv() => return Ok(false),
+                () = tokio::time::sleep(Duration::from_secs(1)) => {}
+            }
         }
-        Ok(!stop.is_cancelled())
+        Ok(true)
     })
 }
 
@@ -250,11 +256,11 @@ fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let filter = logging::start(&loaded.config.log)?;
     let _inside = runtime.enter();
     let stop = stop_on_signals()?;
-    let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
+    let signals = ControlSignals::catch()?;
     let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| {
+    runtime.block_on(wire::run(starting, setup, reloader, signals, |error| {
         (Exit::of(error).code(), code_of(error))
     }))
 }

@@ -7,7 +7,7 @@ pub mod client;
 mod drain;
 mod named_files;
 pub mod reload;
-pub(crate) mod server;
+pub mod server;
 mod start_warnings;
 mod stop_warnings;
 
@@ -16,6 +16,7 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::path::Path;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{Address, PublicKeyBytes};
 
@@ -56,25 +57,25 @@ pub enum Request {
 #[serde(rename_all = "snake_case")]
 enum Answer<T> {
     Done(T),
-    Refused { message: String, exit_code: u8 },
+    Refused { message: String, exit_code: u8, code: Option<String> },
 }
 
 /// When a drained node stopped.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Drained {
     /// The last slot that it worked in; none if it had no duties.
     pub last_slot: Option<u64>,
 }
 
 /// The slashing brake that was released.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Released {
     /// The brake's owner.
+    #[schemars(with = "api_client::schema::Address")]
     pub owner: Address,
     /// The slashed validators that had engaged it; they never will again.
     pub slashed: Vec<PublicKeyBytes>,
     /// The validators whose double votes had engaged it; only a later one will again.
-    #[serde(default)]
     pub double_voted: Vec<PublicKeyBytes>,
 }
 

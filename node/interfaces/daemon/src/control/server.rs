@@ -1,4 +1,4 @@
-//! The node's end of the control socket, and SIGHUP.
+//! The node's end of the control socket, and the signals that do the same as its commands.
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use api_client::ErrorCode;
 use serde_json::{Value, to_value};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
-use tokio::signal::unix::Signal;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::Mutex;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{sleep, timeout};
@@ -28,6 +28,27 @@ const MAX_CONNECTIONS: usize = 8;
 const MAX_REQUEST: u64 = 1024;
 /// Timeout for reading a request or writing a response.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A drain by signal is that of the systemd unit.
+const DRAIN_SLOTS: u64 = 4;
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// SIGHUP, which reloads, and SIGUSR1, which drains: a container engine stops a node only by a signal.
+pub struct ControlSignals {
+    reloads: Signal,
+    drains: Signal,
+}
+
+impl ControlSignals {
+    /// Catches them from now on. They wait until the control server runs.
+    ///
+    /// # Errors
+    /// Signal handlers cannot be installed.
+    pub fn catch() -> anyhow::Result<Self> {
+        let catch = |kind| signal(kind).context("cannot install signal handlers");
+        Ok(Self { reloads: catch(SignalKind::hangup())?, drains: catch(SignalKind::user_defined1())? })
+    }
+}
 
 /// Maps a failed request's error to the command's exit code, and to its code for programs.
 pub type ExitCodeOf = fn(&anyhow::Error) -> (u8, ErrorCode);
@@ -96,17 +117,27 @@ impl ControlServer {
     pub(crate) async fn run(
         self: Arc<Self>,
         socket: Option<Socket>,
-        mut hangups: Signal,
+        ControlSignals { mut reloads, drains }: ControlSignals,
         stop: CancellationToken,
     ) -> anyhow::Result<()> {
         let signals = async {
-            while hangups.recv().await.is_some() {
+            while reloads.recv().await.is_some() {
                 let _logged = self.handle_request(&Request::Reload).await;
             }
         };
         let commands = futures::future::OptionFuture::from(socket.map(|socket| socket.serve(&self)));
-        stop.run_until_cancelled(futures::future::join(signals, commands)).await;
+        stop.run_until_cancelled(futures::future::join3(signals, commands, self.drain_on(drains))).await;
         Ok(())
+    }
+
+    /// Unlike the command, this stops the node in the end: the engine would kill it.
+    async fn drain_on(&self, mut drains: Signal) {
+        drains.recv().await;
+        match drain::wait(&self.node, DRAIN_SLOTS, DRAIN_TIMEOUT).await {
+            Ok(_) => tracing::info!("drained; stopping"),
+            Err(_) => tracing::warn!("stopping without a gap between proposals: none came in time"),
+        }
+        self.node.stop.cancel();
     }
 
     async fn serve_connection(self: Arc<Self>, mut stream: UnixStream) -> io::Result<()> {

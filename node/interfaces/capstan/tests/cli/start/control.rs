@@ -207,6 +207,16 @@ fn a_node_without_duties_is_drained_at_once() {
 }
 
 #[test]
+fn the_stop_signal_of_the_containers_drains_the_node() {
+    let place = place(&node::start());
+    let mut node = Node::start(&place);
+    node.until("listening for P2P connections");
+    signal("-USR1", node.process.0.id());
+    node.until("drained; stopping");
+    assert_eq!(node.end().0, 0);
+}
+
+#[test]
 fn the_doctor_takes_neither_idleness_for_closed_ports_nor_a_silent_api_for_a_stop() {
     let place = place(&node::start());
     let mut node = Node::start(&place);
