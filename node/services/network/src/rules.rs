@@ -15,6 +15,7 @@ pub(crate) struct WireRules {
     forks: ForkSchedule,
     /// The domains of the other public networks, which share the discovery protocol.
     foreign: Vec<DomainType>,
+    is_public: bool,
     pub topics: TopicNames,
     pub protocol_id: [u8; 6],
     pub bootnodes: Vec<String>,
@@ -33,10 +34,11 @@ impl WireRules {
         let forks: Vec<SsvFork> = rules.forks.rows().iter().map(|row| row.fork).collect();
         let limit = |number: u32| (number > 0).then_some(number);
         let public = NetworkRules::builtin_names().filter_map(|name| NetworkRules::builtin(name).ok());
-        let others = public.filter(|other| other.chain_id != rules.chain_id);
+        let (same, others): (Vec<_>, Vec<_>) = public.partition(|other| other.chain_id == rules.chain_id);
         Self {
             forks: rules.forks.clone(),
-            foreign: others.flat_map(|other| other.forks.rows().to_vec()).map(|row| row.domain).collect(),
+            foreign: others.iter().flat_map(|other| other.forks.rows()).map(|row| row.domain).collect(),
+            is_public: !same.is_empty(),
             topics: TopicNames::new(&forks, |fork, subnet| rules.topic(fork, subnet)),
             protocol_id: rules.discovery_protocol_id,
             bootnodes: rules.bootnodes.clone(),
@@ -58,11 +60,11 @@ impl WireRules {
         self.forks.rows().iter().any(|row| row.domain != fork && network_id(row.domain) == id)
     }
 
-    /// Whether `theirs` can be what this network has moved on to from `ours`. The last byte counts up with each
-    /// fork or new contract.
+    /// Whether `theirs` can be what this network has moved on to from `ours`. On the public networks only the
+    /// last byte counts up, with each fork or new contract; retired test networks have the other prefixes.
     pub(crate) fn may_succeed(&self, theirs: DomainType, ours: DomainType) -> bool {
-        let is_earlier = theirs.0[..3] == ours.0[..3] && theirs <= ours;
-        !is_earlier && !self.foreign.contains(&theirs)
+        let is_later = if theirs.0[..3] == ours.0[..3] { theirs > ours } else { !self.is_public };
+        is_later && !self.foreign.contains(&theirs)
     }
 
     /// Whether a domain is that of any fork of this network.
@@ -121,7 +123,10 @@ mod tests {
         let hoodi = WireRules::new(&NetworkRules::builtin("hoodi").unwrap());
         let may_succeed = |theirs| hoodi.may_succeed(DomainType(theirs), DomainType([0, 0, 5, 5]));
         assert_eq!([[0, 0, 0, 1], [0, 0, 5, 0x69], [0, 0, 5, 3]].map(may_succeed), [false; 3]);
-        assert_eq!([[0, 0, 5, 6], [0, 0, 5, 7], [0, 0, 6, 0]].map(may_succeed), [true; 3]);
+        assert_eq!([[0, 0, 5, 6], [0, 0, 5, 7]].map(may_succeed), [true; 2]);
+        let mainnet = WireRules::new(&NetworkRules::builtin("mainnet").unwrap());
+        let may_succeed = |theirs| mainnet.may_succeed(DomainType(theirs), DomainType([0, 0, 0, 1]));
+        assert_eq!([[0, 0, 5, 3], [0, 0, 0x31, 0x14], [0, 0, 0, 2]].map(may_succeed), [false, false, true]);
     }
 
     #[test]

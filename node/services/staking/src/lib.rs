@@ -132,8 +132,8 @@ impl Staking {
         Ok(self.registry.with_beacon_node(url).await?.into())
     }
 
-    /// Adds the HTTP API of a node or observer. It tells apart the operators that it hears, whereas the chains
-    /// show only whole committees.
+    /// Adds the HTTP API of a node or observer. It tells apart the operators that it hears, whereas the
+    /// chains show only whole committees.
     #[must_use]
     pub fn with_observer(self, url: Url) -> Self {
         self.registry.with_listener(chain::nodes::Listener::Named(url)).into()

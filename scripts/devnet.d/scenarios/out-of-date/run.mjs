@@ -8,7 +8,7 @@ import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { range } from "../../lib/plans.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { assignValidators, keysharesFile, splitValidators } from "../../network/setup/validators.mjs";
-import { BESIDE, Trial } from "../trial/trials.mjs";
+import { BESIDE, Trial } from "../../network/trials.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

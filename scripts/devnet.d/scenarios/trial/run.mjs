@@ -14,10 +14,10 @@ import { Journal } from "../../network/proxy/journal.mjs";
 import { startProxyServer } from "../../network/proxy/server.mjs";
 import { StandIn } from "../../network/stand-in.mjs";
 import { startPruned } from "./pruned.mjs";
-import { BESIDE, Trial } from "./trials.mjs";
+import { BESIDE, Trial } from "../../network/trials.mjs";
 /** @import { Plan, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { TrialReport } from "./trials.mjs" */
+/** @import { TrialReport } from "../../network/trials.mjs" */
 
 /**
  * Most proposers are the helper's, so that there are slots in which a trial may ask for a block. The trial meets the change from Alan to Boole.

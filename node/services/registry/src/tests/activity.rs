@@ -82,7 +82,7 @@ fn refusals_and_declared_fees_are_kept_and_undone_also_where_they_are_stored_apa
 fn an_unknown_event_is_kept_until_its_block_is_undone_or_it_is_known() {
     let (dir, spy, mut keeper) = one_validator();
     let topic = types::Root::repeat_byte(7);
-    let mut range = events(3, Vec::new());
+    let mut range = events(3, vec![RegistryEvent::Ignored { name: "Upgraded" }]);
     range.blocks[0].unknown = Some(topic);
     keeper.apply(&range).unwrap();
     keeper.apply(&events(4, Vec::new())).unwrap();

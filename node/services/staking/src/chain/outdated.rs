@@ -2,6 +2,7 @@
 //! that nodes no longer take, so none is made then (decision 0175).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use alloy_primitives::Address;
 use api_client::{GWEI_PER_ETHER, MIN_ETHER};
@@ -18,12 +19,19 @@ use super::error::ChainError;
 use super::eth::event;
 use super::registry::{Proof, Registry};
 
+/// No further step back is begun after this time: some clients give only ten blocks' logs at once.
+const READING_TIME: Duration = Duration::from_secs(5);
+/// Blocks of the first step back from the head; each further step is twice as long.
+const FIRST_STEP: u64 = 512;
+
 /// What the last week's logs show.
 #[derive(Default)]
 struct RecentLogs {
     /// Each registration, and whether it has proofs. `None` if it has neither known length.
     registrations: Vec<(Address, u64, Option<bool>)>,
     unknown: Option<Outdated>,
+    /// The first block that was read.
+    first_block: u64,
 }
 
 impl RecentLogs {
@@ -81,17 +89,18 @@ pub async fn with_stake(
 }
 
 impl Registry {
-    /// Fails if the contract or other owners' registrations show that this version is out of date.
+    /// Fails if the contract or other owners' registrations show that this version is out of date. Returns
+    /// the first block whose logs were looked at.
     ///
     /// # Errors
     /// [`ChainError::OutOfDate`], or why it cannot be told.
-    pub async fn must_be_up_to_date(&self) -> Result<(), ChainError> {
+    pub async fn must_be_up_to_date(&self) -> Result<u64, ChainError> {
         let logs = Box::pin(self.recent_logs()).await?;
         let mut signs = self.signs_of_contract(&logs).await?;
         if signs.is_empty() {
             signs.extend(Box::pin(self.unreadable_registrations(&logs)).await?.map(of_registrations));
         }
-        if signs.is_empty() { Ok(()) } else { Err(ChainError::OutOfDate(signs)) }
+        if signs.is_empty() { Ok(logs.first_block) } else { Err(ChainError::OutOfDate(signs)) }
     }
 
     /// The same for a call that has no shares, and so depends on the contract alone.
@@ -108,13 +117,23 @@ impl Registry {
         Ok(of_version(&self.present_version().await?).into_iter().chain(logs.unknown.clone()).collect())
     }
 
+    /// Reads back from the head for a week, or as far as the client has logs and gives them quickly.
     async fn recent_logs(&self) -> Result<RecentLogs, ChainError> {
+        let began = Instant::now();
         let latest = self.rpc.block_number().await?;
-        let coverage =
-            self.coverage(latest.saturating_sub(RECENT_BLOCKS).max(self.rules.deploy_block)).await?;
-        let mut recent = RecentLogs::default();
-        let take = |_, logs: Vec<ContractLog>| logs.iter().for_each(|log| recent.add(log));
-        self.each_log(&coverage, &Query::all(self.address), latest, take).await?;
+        let oldest =
+            self.rpc.oldest_block(latest.saturating_sub(RECENT_BLOCKS).max(self.rules.deploy_block)).await?;
+        let mut recent = RecentLogs { first_block: latest.saturating_add(1), ..RecentLogs::default() };
+        let mut step = FIRST_STEP;
+        while recent.first_block > oldest && (step == FIRST_STEP || began.elapsed() < READING_TIME) {
+            let first_block = recent.first_block.saturating_sub(step).max(oldest);
+            let mut earlier = RecentLogs { first_block, ..RecentLogs::default() };
+            let take = |_, logs: Vec<ContractLog>| logs.iter().for_each(|log| earlier.add(log));
+            self.rpc.each_log(&Query::all(self.address), first_block..=recent.first_block - 1, take).await?;
+            earlier.registrations.append(&mut recent.registrations);
+            recent = RecentLogs { unknown: recent.unknown.or(earlier.unknown), ..earlier };
+            step *= 2;
+        }
         Ok(recent)
     }
 
@@ -131,14 +150,19 @@ impl Registry {
             return Ok(None);
         }
         let claimed = self.claimed_keys(&suspects).await?;
-        let keys: BTreeSet<_> = claimed.iter().map(|(_, one)| one.key).collect();
+        let proven = claimed.iter().filter(|(owner, one)| one.is_proven_by(*owner));
+        let mut proven: Vec<_> = proven.map(|(owner, one)| (one.key, *owner)).collect();
+        // Then no stake could make a difference, and no beacon node is needed.
+        if unreadable::judge(&recent, proven.iter().copied()).is_none() {
+            return Ok(None);
+        }
+        let keys: BTreeSet<_> = proven.iter().map(|(key, _)| *key).collect();
         let not_known =
             |why: crate::Error| ChainError::MaybeOutOfDate { why: why.to_string(), cause: why.code() };
         let beacon = self.usable_beacon().map_err(not_known)?;
         let staked = with_stake(beacon, &Vec::from_iter(keys)).await.map_err(|why| not_known(why.into()))?;
-        let proven =
-            claimed.iter().filter(|(owner, one)| staked.contains(&one.key) && one.is_proven_by(*owner));
-        Ok(unreadable::judge(&recent, proven.map(|(owner, one)| (one.key, *owner))))
+        proven.retain(|(key, _)| staked.contains(key));
+        Ok(unreadable::judge(&recent, proven))
     }
 
     /// A sample of the keys that these owners have ever registered.

@@ -1,8 +1,9 @@
-//! Keeps a move from crossing the fork Glamsterdam, which would leave validators removed and their new shares
-//! useless.
+//! Keeps a move from crossing the fork Glamsterdam, or one that this version does not know. Either would
+//! leave validators removed and their new shares useless.
 
 use std::time::Duration;
 
+use health::Outdated;
 use keyshares::Item;
 use types::PublicKeyBytes;
 
@@ -58,6 +59,28 @@ impl Mover<'_> {
             layout::date(last)
         ));
         Ok(Some(last))
+    }
+
+    /// Fails if this version is out of date, unless the validators are offline already: a false sign would
+    /// keep them so.
+    pub(super) async fn must_be_up_to_date(&self, items: &[Item], history: &History) -> Result<()> {
+        if items.is_empty() {
+            return Ok(());
+        }
+        let Err(error) = self.registry.must_be_up_to_date().await else { return Ok(()) };
+        let keys: Vec<_> = items.iter().map(|item| item.data.public_key).collect();
+        if !holders(&keys, history).is_empty() || !self.are_stranded(&keys, history).await? {
+            return Err(error.into());
+        }
+        let why = if let ChainError::OutOfDate(signs) = &error {
+            Outdated::sentence(signs)
+        } else {
+            error.to_string()
+        };
+        self.registry.out.warn(format_args!(
+            "{why}. The move goes on, since its validators are offline: check afterwards that they attest"
+        ));
+        Ok(())
     }
 
     /// Whether these validators, which nobody holds, were all removed and have had no signer since.

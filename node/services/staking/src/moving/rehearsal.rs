@@ -36,9 +36,7 @@ impl Mover<'_> {
         let (done, items) = all.split_at(count_done(all, &history));
         register::check_holders(&self.keys[..done.len()], &history)?;
         register::check_registered(done, &history)?;
-        if !items.is_empty() {
-            registry.must_be_up_to_date().await?;
-        }
+        Box::pin(self.must_be_up_to_date(items, &history)).await?;
         Box::pin(self.must_end_before_fork(items, &history)).await?;
         let mut freed = BTreeMap::<OperatorId, u32>::new();
         for id in items.iter().flat_map(|item| history.claim(&item.data.public_key).operators) {

@@ -102,12 +102,18 @@ async fn check_execution(url: &Url, fork: &NextFork, rules: &NetworkRules) -> Op
     })
 }
 
-/// Looks in the contract for what a running node would have noticed. Clients that fail have their own findings.
+/// Looks in the contract for what a running node would have noticed.
 pub(super) async fn check_up_to_date(config: &NodeConfig, rules: &NetworkRules) -> Finding {
     const WHAT: &str = "up to date";
     for url in &config.execution.urls {
         let signs = match Box::pin(must_be_up_to_date(url, config, rules)).await {
-            Ok(()) => return Grade::Ok.of(WHAT, "the contract shows no change that this version lacks", ""),
+            Ok(first) => {
+                return Grade::Ok.of(
+                    WHAT,
+                    format!("no sign of a change in the contract from block {first} on"),
+                    "",
+                );
+            }
             Err(ChainError::OutOfDate(signs)) => signs,
             Err(ChainError::OtherContract { version, .. }) if !version.is_empty() => {
                 Vec::from_iter(outdated::of_version(&version))
@@ -128,7 +134,7 @@ pub(super) async fn check_up_to_date(config: &NodeConfig, rules: &NetworkRules) 
     )
 }
 
-async fn must_be_up_to_date(url: &str, config: &NodeConfig, rules: &NetworkRules) -> Result<(), ChainError> {
+async fn must_be_up_to_date(url: &str, config: &NodeConfig, rules: &NetworkRules) -> Result<u64, ChainError> {
     let mut registry = Registry::open(url, rules).await?;
     for beacon_url in &config.beacon.urls {
         if registry.beacon().is_none() {

@@ -268,6 +268,22 @@ fn a_move_to_other_operators_goes_on_where_it_stopped() {
     world.chain.refused(&world.with(&words.replace("new", "keys")), "next nonce is 2");
 }
 
+#[test]
+fn a_move_that_has_removed_its_validator_ends_although_the_contract_was_upgraded() {
+    use super::outdated::{compiled, upgrade};
+    let world = World::registered();
+    let words = "move --keyshares new --days 30 --signer-key-file owner";
+    world.split("new", OWNER, 1, OTHER);
+    world.turn_back_at_work();
+    world.waits(words, "attested recently");
+    upgrade(&world.chain, &compiled("v2.0.0-dev"), &compiled("v2.0.1-dev"));
+    world.silence();
+    world.mine();
+    let notes = world.chain.notes(&world.with(words));
+    assert!(notes.contains("unknown version v2.0.1-dev"), "{notes}");
+    assert_eq!(world.changes(), [Some(OWNER), None, Some(OWNER)]);
+}
+
 /// The old operators follow a minority branch. On the main chain, which justifies, the validator looks
 /// offline.
 #[test]

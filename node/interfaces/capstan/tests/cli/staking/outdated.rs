@@ -43,13 +43,7 @@ impl World {
             let payload = committee.split(&secret(number), nonce, &mut rand::rng()).unwrap().payload;
             Assignment { public_key: payload.public_key.0.to_vec(), shares: payload.shares_data.to_vec() }
         };
-        let to = ClusterRef { operator_ids: vec![1, 2, 3, 4], cluster: Cluster::NEW };
-        let all = (0..).zip(validators_of(account)).map(assignment).collect();
-        let call = bulk_register(Generation::V2, all, to, U256::from(10_u64.pow(18)));
-        let data = hex::encode_prefixed(&call.calldata);
-        assert!(
-            self.chain.transact(json!({ "from": owner, "to": CONTRACT, "data": data, "value": call.value }))
-        );
+        send_registrations(&self.chain, owner, (0..).zip(validators_of(account)).map(assignment).collect());
     }
 
     fn with_beacon(&self, words: &str) -> String {
@@ -62,7 +56,7 @@ impl World {
         for words in [REGISTER, MOVE] {
             let told = self.chain.ends(3, &self.with_beacon(words));
             has(&told, evidence);
-            has(&told.to_string().to_lowercase(), "upgrade");
+            has(told.to_string().to_lowercase(), "upgrade");
         }
         assert_eq!(self.chain.block(), before);
     }
@@ -74,14 +68,21 @@ impl World {
         assert!(!status["not_ready_codes"].to_string().contains("out_of_date"), "{status}");
         has(self.node.log(), evidence);
     }
+}
 
-    /// Replaces some of the contract's code.
-    fn upgrade(&self, old: &str, new: &str) {
-        let code = self.chain.rpc.call("eth_getCode", &json!([CONTRACT, "latest"]));
-        let upgraded = code.as_str().unwrap().replace(old, new);
-        assert_ne!(code, upgraded);
-        self.chain.rpc.call("anvil_setCode", &json!([CONTRACT, upgraded]));
-    }
+/// Replaces some of the contract's code.
+pub(super) fn upgrade(chain: &Chain, old: &str, new: &str) {
+    let code = chain.rpc.call("eth_getCode", &json!([CONTRACT, "latest"]));
+    let upgraded = code.as_str().unwrap().replace(old, new);
+    assert_ne!(code, upgraded);
+    chain.rpc.call("anvil_setCode", &json!([CONTRACT, upgraded]));
+}
+
+fn send_registrations(chain: &Chain, owner: Address, all: Vec<Assignment>) {
+    let to = ClusterRef { operator_ids: vec![1, 2, 3, 4], cluster: Cluster::NEW };
+    let call = bulk_register(Generation::V2, all, to, U256::from(10_u64.pow(18)));
+    let data = hex::encode_prefixed(&call.calldata);
+    assert!(chain.transact(json!({ "from": owner, "to": CONTRACT, "data": data, "value": call.value })));
 }
 
 fn validators_of(account: usize) -> std::ops::Range<u64> {
@@ -94,7 +95,7 @@ fn sentence(status: &Value) -> Option<&str> {
 }
 
 /// A version as the compiler has put it into the code.
-fn compiled(version: &str) -> String {
+pub(super) fn compiled(version: &str) -> String {
     format!("{:x}", U256::from_be_slice(version.as_bytes()) >> 1)
 }
 
@@ -127,7 +128,7 @@ fn unreadable_registrations_count_once_three_of_their_owners_have_stake() {
 fn an_unknown_version_of_the_contract_stops_registrations_and_nothing_else() {
     let mut world = World::start();
     world.node.until("/v1/operators", |answer| answer["operators"][0]["fee"].is_string());
-    world.upgrade(&compiled("v2.0.0-dev"), &compiled("v2.1.0-dev"));
+    upgrade(&world.chain, &compiled("v2.0.0-dev"), &compiled("v2.1.0-dev"));
     world.assert_registering_is_refused("the contract has the unknown version v2.1.0-dev");
     world.assert_node_names("the contract has the unknown version v2.1.0-dev");
     world.chain.ok("operators");
@@ -137,7 +138,7 @@ fn an_unknown_version_of_the_contract_stops_registrations_and_nothing_else() {
         world.node.place.run(&[&register[..], &["--password-file", "operator.pass", "--calldata"]].concat());
     assert!(ended.code == 3 && ended.stderr.contains("out of date"), "{}", ended.stderr);
 
-    world.upgrade(&compiled("v2.1.0-dev"), &compiled("v3.0.0-dev"));
+    upgrade(&world.chain, &compiled("v2.1.0-dev"), &compiled("v3.0.0-dev"));
     world.assert_registering_is_refused("v3.0.0-dev");
     world.node.start(&world.chain.url, "");
     world.assert_node_names("v3.0.0-dev");
@@ -147,7 +148,7 @@ fn an_unknown_version_of_the_contract_stops_registrations_and_nothing_else() {
 fn an_unknown_event_is_named_also_after_a_restart_and_by_doctor() {
     let mut world = World::start();
     let unknown = hex::encode(keccak256("OperatorFeeBurned(uint64)"));
-    world.upgrade(&hex::encode(contracts_abi::topic("NetworkFeeUpdated").unwrap()), &unknown);
+    upgrade(&world.chain, &hex::encode(contracts_abi::topic("NetworkFeeUpdated").unwrap()), &unknown);
     world.chain.set("updateNetworkFee(uint256)", FEE);
     let evidence = format!("the unknown event 0x{unknown} in block {}", world.chain.block());
     world.assert_registering_is_refused(&evidence);
@@ -156,4 +157,20 @@ fn an_unknown_event_is_named_also_after_a_restart_and_by_doctor() {
     world.assert_node_names(&evidence);
     world.node.process = None;
     has(world.node.place.run(&["doctor", "--config", "capstan.toml"]).stdout, &evidence);
+}
+
+#[test]
+fn junk_needs_no_beacon_node_and_a_long_chain_is_read_back_in_steps() {
+    let chain = Chain::start(&[]);
+    for account in 2..5 {
+        let junk = |number| Assignment { public_key: key(number).0.to_vec(), shares: vec![1] };
+        send_registrations(&chain, signer(account).address(), validators_of(account).map(junk).collect());
+    }
+    chain.keyshares("keys", &[FOUR]);
+    chain.ok(&format!("validator register --keyshares keys --amount 1eth --calldata --from {OWNER}"));
+
+    upgrade(&chain, &hex::encode(contracts_abi::topic("NetworkFeeUpdated").unwrap()), &"ab".repeat(32));
+    chain.set("updateNetworkFee(uint256)", FEE);
+    chain.rpc.call("anvil_mine", &json!([U256::from(600), "0x0"]));
+    has(chain.ends(3, REGISTER), "unknown event 0xabab");
 }

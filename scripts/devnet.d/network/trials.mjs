@@ -1,8 +1,8 @@
 // `capstan trial` beside one operator of a local network, and what it leaves.
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import path from "node:path";
-import { waitFor } from "../../lib/wait.mjs";
-/** @import { Network } from "../../network/network.mjs" */
+import { waitFor } from "../lib/wait.mjs";
+/** @import { Network } from "./network.mjs" */
 
 /** Whose node they run beside. It has a bootnode, whichever program it is. */
 export const BESIDE = 3;
