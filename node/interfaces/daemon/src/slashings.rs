@@ -17,6 +17,7 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, bail, ensure};
 use api::StoppedOwner;
+use api_client::ErrorCode;
 use common::time::unix_millis;
 use health::Reason;
 use operator::{AssignedValidator, ConditionCause, Overview};
@@ -27,6 +28,7 @@ use types::{Address, Epoch, PublicKeyBytes};
 use vault::{HistoryError, SlashingPause, Vault};
 
 use crate::control::Released;
+use crate::errors::coded;
 
 /// What is known of slashings.
 #[derive(Default)]
@@ -101,12 +103,10 @@ impl Slashings {
             until_epoch: brakes.iter().try_fold(0, |last, brake| Some(brake.until?.get().max(last))),
         };
         let found = self.found.lock();
+        let release =
+            if self.holds_until_release { api::BrakeRelease::Manual } else { api::BrakeRelease::Automatic };
         api::SlashingBrake {
-            release: Some(if self.holds_until_release {
-                api::BrakeRelease::Manual
-            } else {
-                api::BrakeRelease::Automatic
-            }),
+            release: release.into(),
             stopped: engaged.into_iter().map(stopped).collect(),
             unconfirmed: found.unconfirmed.union(&found.unconfirmed_votes).map(ToString::to_string).collect(),
         }
@@ -130,7 +130,12 @@ impl Slashings {
         );
         ensure!(
             !released.is_empty(),
-            "no brake is engaged for the owner {owner:#x}: `capstan status` names the stopped owners"
+            coded(
+                ErrorCode::NotFound,
+                format!(
+                    "no brake is engaged for the owner {owner:#x}: `capstan status` names the stopped owners"
+                )
+            )
         );
         tracing::warn!(
             owner = format!("{owner:#x}"),

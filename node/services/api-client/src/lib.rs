@@ -1,20 +1,24 @@
 //! The client of a node's HTTP API, and the response types that it shares with the server.
 //!
-//! The node may be untrusted or of another version: responses are bounded, and a field that the last release
-//! does not send has a default.
+//! The node may be untrusted or newer: responses are bounded, and a state is a [`types::Open`]. The answers
+//! of an older node need not be readable.
 
 mod audit;
 pub mod checkpoints;
+mod error_code;
 mod lists;
+pub mod schema;
 mod stakes;
 mod status;
 
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 pub use audit::Audit;
 use common::http::{self, BodyError};
 use common::{SafeUrl, Secrets, Unusable, tls};
+pub use error_code::ErrorCode;
 pub use lists::*;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use reqwest::redirect::Policy;
@@ -38,9 +42,10 @@ const MAX_REDIRECTS: usize = 10;
 #[expect(missing_docs, reason = "the messages say what the fields are")]
 pub enum Error {
     #[error("no response from the node at {node}: {why}")]
-    Unreachable { node: String, why: String },
+    Unreachable { node: String, why: String, is_tls: bool },
+    /// `named` is the code in the body, which a proxy's answer lacks.
     #[error("{node} returned {code}: {why}")]
-    Refused { node: String, code: reqwest::StatusCode, why: String },
+    Refused { node: String, code: reqwest::StatusCode, why: String, named: Option<ErrorCode> },
     #[error("response from {node} is too large: is this a Capstan node?")]
     TooLarge { node: String },
     #[error("unexpected response from {node}: is this a Capstan node of the same version?")]
@@ -56,11 +61,31 @@ impl Error {
 
     /// Whether the server is reachable, but the token or TLS is the problem.
     pub fn is_about_access(&self) -> bool {
+        matches!(self.code(), ErrorCode::Unauthorized | ErrorCode::TlsFailed)
+    }
+
+    /// The code for programs: the node's own, if it has given one.
+    pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Refused { code, why, .. } => *code == StatusCode::UNAUTHORIZED || why.contains("HTTPS"),
-            Self::Unreachable { why, .. } => why.contains("certificate") || why.contains("no TLS"),
-            Self::TooLarge { .. } | Self::Unreadable { .. } => false,
+            Self::Refused { named: Some(code), .. } => *code,
+            Self::Refused { code: StatusCode::UNAUTHORIZED, .. } => ErrorCode::Unauthorized,
+            Self::Refused { code: StatusCode::TOO_MANY_REQUESTS, .. } => ErrorCode::Busy,
+            Self::Refused { .. } if self.is_transient() => ErrorCode::NodeUnreachable,
+            Self::Unreachable { is_tls: true, .. } => ErrorCode::TlsFailed,
+            Self::Unreachable { .. } => ErrorCode::NodeUnreachable,
+            Self::Refused { .. } | Self::TooLarge { .. } | Self::Unreadable { .. } => {
+                ErrorCode::UnexpectedAnswer
+            }
         }
+    }
+}
+
+/// Whether TLS has refused the other side. It says so by invalid data, inside further I/O errors.
+fn is_tls_failure(error: &(dyn std::error::Error + 'static)) -> bool {
+    match error.downcast_ref::<io::Error>() {
+        Some(error) if error.kind() == io::ErrorKind::InvalidData => true,
+        Some(error) => error.get_ref().is_some_and(|inner| is_tls_failure(inner)),
+        None => error.source().is_some_and(is_tls_failure),
     }
 }
 
@@ -98,6 +123,7 @@ pub struct Client {
 #[derive(Deserialize)]
 struct Refusal {
     error: String,
+    code: Option<String>,
 }
 
 impl Client {
@@ -155,7 +181,7 @@ impl Client {
         let url = SafeUrl::from(url);
         let http = http.map_err(|error| error.0);
         let http = http.and_then(|http| http.timeout(TIMEOUT).build().map_err(|error| http::cause(&error)));
-        let http = http.map_err(|why| Error::Unreachable { node: url.to_string(), why })?;
+        let http = http.map_err(|why| Error::Unreachable { node: url.to_string(), why, is_tls: true })?;
         Ok(Self { url, http, max_answer, bearer: None, advice: None })
     }
 
@@ -178,8 +204,11 @@ impl Client {
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> Result<T, Error> {
         let node = || self.url.to_string();
-        let unreachable =
-            |error| Error::Unreachable { node: node(), why: tls::with_advice(http::cause(&error)) };
+        let unreachable = |error: reqwest::Error| Error::Unreachable {
+            node: node(),
+            why: tls::with_advice(http::cause(&error)),
+            is_tls: error.is_connect() && is_tls_failure(&error),
+        };
         let mut request = self.http.request(method, self.url.expose_with(path));
         if let Some(bearer) = &self.bearer {
             request = request.header(AUTHORIZATION, bearer.clone());
@@ -191,8 +220,10 @@ impl Client {
             BodyError::Broken(error) => unreachable(error),
         })?;
         if !code.is_success() {
-            let why = serde_json::from_slice::<Refusal>(&body)
-                .map_or_else(|_| String::from_utf8_lossy(&body).into_owned(), |refusal| refusal.error);
+            let refusal = serde_json::from_slice::<Refusal>(&body).ok();
+            let named = refusal.as_ref().and_then(|refusal| ErrorCode::named(refusal.code.as_deref()?));
+            let why =
+                refusal.map_or_else(|| String::from_utf8_lossy(&body).into_owned(), |refusal| refusal.error);
             let mut secrets = Secrets::of_url(self.url.expose());
             self.bearer.iter().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
             let advice = self.advice.clone().filter(|_| code == StatusCode::UNAUTHORIZED);
@@ -203,7 +234,7 @@ impl Client {
             {
                 why.push_str("; try the address without its final /v1");
             }
-            return Err(Error::Refused { node: node(), code, why });
+            return Err(Error::Refused { node: node(), code, why, named });
         }
         serde_json::from_slice(&body).map_err(|source| Error::Unreadable { node: node(), source })
     }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use api_client::ErrorCode;
 use axum::Json;
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 
 use crate::http::answer::Refusal;
@@ -23,9 +23,9 @@ pub(super) fn answer(path: &str) -> Response {
         "/readyz" => Readiness {
             ready: false,
             not_ready_because: vec![STARTING.to_owned()],
-            not_ready_codes: vec![health::Code::Starting.to_string()],
+            not_ready_codes: vec![health::Code::Starting.into()],
         }
         .into_response(),
-        _ => Refusal::new(StatusCode::SERVICE_UNAVAILABLE, STARTING).into_response(),
+        _ => Refusal::unavailable(ErrorCode::NodeStarting, STARTING).into_response(),
     }
 }

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use api_client::ErrorCode;
 use common::time::unix_seconds;
 use futures::future::join_all;
 use registry::{Probe, ProbeError, Timing};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -19,7 +21,7 @@ use super::named_files::NamedFiles;
 use super::start_warnings;
 use crate::api_access::reading_token;
 use crate::config::{ApiSection, KEYS, Layers, Loaded, NodeConfig, Row, load};
-use crate::errors::usage;
+use crate::errors::{coded, usage};
 use crate::events::EventSettings;
 use crate::logging::LogFilter;
 use crate::node::RunningNode;
@@ -63,7 +65,7 @@ pub struct Reloader {
 }
 
 /// What a reload did.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Reloaded {
     /// Changed settings that are in force now.
     changed: Vec<String>,
@@ -74,10 +76,8 @@ pub struct Reloaded {
     /// Webhooks and NATS streams that are served now.
     subscribers: usize,
     /// The owners' builder rules that are in force now.
-    #[serde(default)]
     owner_rules: Vec<api::OwnerRules>,
     /// What a start would warn of, and problems with files that duties do not need.
-    #[serde(default)]
     warnings: Vec<String>,
 }
 
@@ -258,8 +258,10 @@ async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> Result<()
     }
     anyhow::ensure!(
         problems.len() < urls.len(),
-        "none of the new execution clients is ready ({})",
-        problems.join("; ")
+        coded(
+            ErrorCode::ExecutionClientUnavailable,
+            format!("none of the new execution clients is ready ({})", problems.join("; "))
+        )
     );
     Ok(())
 }

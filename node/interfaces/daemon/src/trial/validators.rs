@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use api::Validator;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::OperatorId;
+use types::status::ValidatorCondition;
 use types::text::printable;
 
 use super::{Client, RunningNode};
@@ -17,7 +19,7 @@ const MAX_LISTED: usize = 10;
 const MAX_NAME: usize = 200;
 
 /// Two lists of validators, each with its operators and whether it is liquidated.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Comparison {
     /// The trial's validators.
     pub here: usize,
@@ -107,7 +109,7 @@ fn format_entry(validator: &str, operators: &[u64], is_liquidated: bool) -> Stri
 }
 
 fn registered(ours: &[Validator]) -> impl Iterator<Item = &Validator> {
-    ours.iter().filter(|one| one.state != "removed")
+    ours.iter().filter(|one| one.state != ValidatorCondition::Removed)
 }
 
 fn compare_by_key(ours: &[Validator], theirs: &[GoValidator]) -> Comparison {
@@ -141,7 +143,7 @@ mod tests {
         let one = |key: &str, index, state: &str| Validator {
             public_key: key.to_owned(),
             index,
-            state: state.to_owned(),
+            state: state.into(),
             operators: vec![1, 2, 3, 4],
             liquidated: state == "liquidated",
             ..Validator::default()

@@ -1,7 +1,9 @@
 //! The node's verdict, and what its work came to.
 
+use health::committee::State;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::Named;
 
 /// Whether somebody has to look at a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -9,18 +11,42 @@ use serde::{Deserialize, Serialize};
 pub enum Condition {
     /// It is ready, its committees are judged, and no cause needs a person.
     Well,
-    /// It is ready and no cause needs a person, but its duties have not begun, a committee is not judged
-    /// yet, or the duties of a role are `unconfirmed`.
-    #[default]
-    NotKnown,
     /// It is ready, and a cause has the urgency `ticket` or `page`.
     NeedsAttention,
     /// It is not ready.
     NotReady,
+    /// It is ready and no cause needs a person, but its duties have not begun, a committee is not judged
+    /// yet, or the duties of a role are `unconfirmed`.
+    #[default]
+    #[serde(other)]
+    NotKnown,
+}
+
+/// What a committee counts as in the status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CommitteeGroup {
+    /// Its state.
+    State(State),
+    /// It is acknowledged, and does not work.
+    Acknowledged,
+}
+
+impl Named for CommitteeGroup {
+    fn all() -> impl Iterator<Item = Self> {
+        State::all().map(Self::State).chain([Self::Acknowledged])
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::State(state) => state.name(),
+            Self::Acknowledged => "acknowledged",
+        }
+    }
 }
 
 /// What the chain did with the recently submitted duties of one role.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "RoleInclusion")]
 pub struct Inclusion {
     /// `attester`, `sync_committee`, `proposer` or `voluntary_exit`. Blocks do not show other duties.
     pub role: String,
@@ -29,7 +55,6 @@ pub struct Inclusion {
     /// Duties that reached no block.
     pub missed: u64,
     /// Those of `included` that are blocks without their payloads.
-    #[serde(default)]
     pub without_payload: u64,
     /// Duties for which the node could not look into every block, as when its beacon nodes give none.
     pub unchecked: u64,

@@ -16,6 +16,7 @@ use daemon::databases;
 use daemon::keys::operator_key;
 use registry::HistoryVersion;
 use rewards::{Books, DAYS_FOLDER};
+use schemars::JsonSchema;
 use serde::Serialize;
 use store::{FileId, Generation, HistoryDb, JournalDb, RegistryDb, SledFile, StoreError, Table};
 use tempfile::NamedTempFile;
@@ -58,8 +59,8 @@ pub struct BackupArgs {
     pub node: NodeArgs,
 }
 
-#[derive(Serialize)]
-struct Saved<'a> {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Saved<'a> {
     file: &'a Path,
     shares: usize,
     contents: Vec<&'static str>,
@@ -68,7 +69,7 @@ struct Saved<'a> {
 }
 
 /// What a backup leaves out.
-#[derive(Default, Serialize)]
+#[derive(Default, Serialize, JsonSchema)]
 struct Lacks {
     /// Whole files.
     left_out: Vec<PathBuf>,
@@ -204,7 +205,7 @@ fn variables(loaded: &Loaded) -> impl Iterator<Item = String> {
     loaded
         .rows
         .iter()
-        .filter_map(|row| Some(Key::find(row.key)?.variable()).filter(|name| *name == row.source))
+        .filter_map(|row| Some(Key::find(row.key)?.variable()).filter(|name| *name == row.source.name))
 }
 
 impl Lacks {

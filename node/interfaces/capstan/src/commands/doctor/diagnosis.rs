@@ -4,13 +4,14 @@ use std::fmt::{self, Display};
 
 use api::{Cause, Status};
 use health::{Code, Role, judge};
+use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::report::{Finding, Grade, Report};
+use super::report::{Finding, Grade, Report, Topic};
 use crate::commands::causes;
 
 /// What `capstan doctor` prints.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct Diagnosis {
     #[serde(flatten)]
     pub report: Report,
@@ -26,7 +27,7 @@ impl Diagnosis {
         let place = |finding: Finding| {
             let finding = refine_stall_code(finding, &causes);
             let same = causes.iter().chain(&found).find(|cause| finding.code.as_ref() == Some(&cause.code));
-            finding.explained_by(same.and_then(|cause| cause.explained_by.as_deref()))
+            finding.explained_by(same.and_then(|cause| cause.explained_by.as_ref()))
         };
         Self { report: Report::of(checks.into_iter().map(place).collect()), causes }
     }
@@ -35,9 +36,9 @@ impl Diagnosis {
 /// Refines "no new blocks" to a stalled execution client or a halted chain; only a running node can tell
 /// which.
 fn refine_stall_code(finding: Finding, causes: &[Cause]) -> Finding {
-    let is_named = |code: &Code| causes.iter().any(|cause| cause.code == code.name());
+    let is_named = |code: &Code| causes.iter().any(|cause| cause.code == *code);
     match [Code::ExecutionStalled, Code::ChainHalted].into_iter().find(is_named) {
-        Some(code) if finding.code.as_deref() == Some(Code::NoNewBlocks.name()) => {
+        Some(code) if finding.code == Some(Code::NoNewBlocks.into()) => {
             Finding { advice: Some(code.remedy().into()), ..finding.with_code(code) }
         }
         Some(_) | None => finding,
@@ -56,13 +57,15 @@ impl Display for Diagnosis {
             causes::is_obstructing(first, all) || (causes::needs_remedy(first, all) && !has_worse)
         };
         let mut failed = self.report.checks.iter().filter(|found| found.grade == Grade::Failed).peekable();
-        let is_port =
-            |found: &Finding| found.detail.starts_with("cannot listen on") && found.detail.contains("in use");
         // A replacement node needs a registered key, or it would sign nothing.
         let is_unseen = |found: &Finding| {
-            matches!((found.what, found.grade), ("shares", Grade::Skipped) | ("registration", Grade::Warning))
+            (found.is_about(Topic::Shares) && found.grade == Grade::Skipped)
+                || (found.is_about(Topic::Registration) && found.grade == Grade::Warning)
         };
-        if failed.peek().is_some() && failed.all(is_port) && !self.report.checks.iter().any(is_unseen) {
+        if failed.peek().is_some()
+            && failed.all(|found| found.is_port_taken)
+            && !self.report.checks.iter().any(is_unseen)
+        {
             return writeln!(
                 f,
                 "\nonly ports are taken: if the node that this one replaces holds them, nothing else fails"
@@ -94,8 +97,8 @@ mod tests {
         let clock =
             Grade::Failed.of("clock", "", "").because(Reason::ClockOff { offset, slot_millis: 12_000 });
         let diagnosis = Diagnosis::new(vec![old_head(), clock], None, Role::Operator);
-        assert_eq!(diagnosis.causes[0].code, "clock_off");
-        assert_eq!(diagnosis.report.checks[0].explained_by.as_deref(), Some("clock_off"));
+        assert_eq!(diagnosis.causes[0].code, Code::ClockOff);
+        assert_eq!(diagnosis.report.checks[0].explained_by, Some(Code::ClockOff.into()));
         let text = diagnosis.to_string();
         assert!(
             text.contains("\nfirst cause: this machine's clock") && !text.contains("client sync"),
@@ -118,8 +121,7 @@ mod tests {
     #[test]
     fn taken_ports_are_called_all_that_fails_only_if_the_shares_were_counted() {
         let says_so = |what, grade: Grade| {
-            let port =
-                Grade::Failed.of("api port", "cannot listen on 127.0.0.1:1: Address already in use", "");
+            let port = Finding { is_port_taken: true, ..Grade::Failed.of("api port", "", "") };
             let diagnosis = Diagnosis::new(vec![grade.of(what, "", ""), port], None, Role::Operator);
             diagnosis.to_string().contains("only ports are taken")
         };
@@ -136,7 +138,7 @@ mod tests {
             let age = RegistryAge { seconds: Some(3_600), limit_seconds: 384, awaited };
             let status = status_with(Vec::from_iter(age.reason()));
             let diagnosis = Diagnosis::new(vec![old_head()], Some(&status), Role::Operator);
-            assert_eq!(diagnosis.report.checks[0].code.as_deref(), Some(code));
+            assert_eq!(diagnosis.report.checks[0].code, Some(code.into()));
         }
     }
 }

@@ -5,12 +5,26 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use health::{Code, Reason};
+use schemars::JsonSchema;
 use serde::Serialize;
+use types::Open;
 
 use crate::exit::Exit;
 
+types::named_enum! {
+    /// The checks whose findings other code looks for.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub(crate) enum Topic {
+        Node => "node",
+        BeaconNode => "beacon node",
+        ExecutionHistory => "execution history",
+        Registration => "registration",
+        Shares => "shares",
+    }
+}
+
 /// From best to worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Grade {
     Ok,
@@ -46,6 +60,7 @@ impl Grade {
             code: None,
             explained_by: None,
             reason: None,
+            is_port_taken: false,
             exit: if self == Self::Failed { Exit::Failed } else { Exit::Ok },
         }
     }
@@ -64,25 +79,32 @@ impl Grade {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Finding {
     pub grade: Grade,
     pub what: &'static str,
     pub detail: String,
     pub advice: Option<Cow<'static, str>>,
-    /// The node's health code for this problem. A string, since newer nodes may have more codes.
-    pub code: Option<String>,
+    /// The node's health code for this problem.
+    pub code: Option<Open<Code>>,
     /// Code of the root cause of this finding.
-    pub explained_by: Option<String>,
+    pub explained_by: Option<Open<Code>>,
     /// The matching health reason.
     #[serde(skip)]
     pub reason: Option<Reason>,
+    /// Whether the failure is that another process listens on a port.
+    #[serde(skip)]
+    pub is_port_taken: bool,
     /// What `run --check` ends with because of this.
     #[serde(skip)]
     pub exit: Exit,
 }
 
 impl Finding {
+    pub(crate) fn is_about(&self, topic: Topic) -> bool {
+        self.what == topic.name()
+    }
+
     /// A failure that a start would meet too, with the exit code of that start.
     pub(crate) fn failed(what: &'static str, error: &anyhow::Error, advice: &'static str) -> Self {
         // An error may list its problems on lines of their own.
@@ -108,16 +130,14 @@ impl Finding {
 
     /// Sets the code of a warning or failure.
     pub(crate) fn with_code(self, code: Code) -> Self {
-        if self.grade < Grade::Warning { self } else { Self { code: Some(code.name().to_owned()), ..self } }
+        if self.grade < Grade::Warning { self } else { Self { code: Some(code.into()), ..self } }
     }
 
     /// Sets the reason and code of a warning or failure. A stopped node's causes are derived from these
     /// reasons.
     pub(crate) fn because(self, reason: impl Into<Option<Reason>>) -> Self {
         match reason.into().filter(|_| self.grade >= Grade::Warning) {
-            Some(reason) => {
-                Self { code: Some(reason.code().name().to_owned()), reason: Some(reason), ..self }
-            }
+            Some(reason) => Self { code: Some(reason.code().into()), reason: Some(reason), ..self },
             None => self,
         }
     }
@@ -131,15 +151,15 @@ impl Finding {
 
     /// Links the finding to its root cause, if any, and replaces its own advice, which would mislead the
     /// reader.
-    pub(crate) fn explained_by(self, cause: Option<&str>) -> Self {
+    pub(crate) fn explained_by(self, cause: Option<&Open<Code>>) -> Self {
         let Some(cause) = cause else { return self };
         let advice =
             self.advice.is_some().then(|| format!("this follows from {cause}: fix that first").into());
-        Self { advice, explained_by: Some(cause.to_owned()), ..self }
+        Self { advice, explained_by: Some(cause.clone()), ..self }
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 pub(crate) struct Report {
     /// The worst grade.
     pub grade: Grade,

@@ -9,13 +9,14 @@ use std::fmt;
 use std::path::{Path, PathBuf, absolute};
 
 use clap::Args;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::clients::Clients;
 use self::directory::Directory;
 use super::doctor;
 use super::doctor::diagnosis::Diagnosis;
-use super::doctor::report::Grade;
+use super::doctor::report::{Grade, Topic};
 use super::node_args::{PACKAGE_CONFIG, default_config, load_config, locate, usual_config};
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -65,8 +66,8 @@ pub struct InitArgs {
 }
 
 /// What the command did, and what is left to do.
-#[derive(Serialize)]
-struct Initialized {
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Initialized {
     network: String,
     config: PathBuf,
     written: Vec<PathBuf>,
@@ -109,7 +110,7 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     let rules = daemon::setup::rules(&config)?;
     let history = Box::pin(history::list_options(&config, &rules)).await;
     let next = next_commands(&doctor, &file, if is_for_root { "sudo " } else { "" });
-    let is_unregistered = grade_of(&doctor, "registration") == Some(Grade::Warning);
+    let is_unregistered = grade_of(&doctor, Topic::Registration) == Some(Grade::Warning);
     let is_new = !config.data_dir.join("history.redb").exists();
     let warnings = [
         (
@@ -140,8 +141,8 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn grade_of(doctor: &Diagnosis, what: &str) -> Option<Grade> {
-    doctor.report.checks.iter().find(|found| found.what == what).map(|found| found.grade)
+fn grade_of(doctor: &Diagnosis, topic: Topic) -> Option<Grade> {
+    doctor.report.checks.iter().find(|found| found.is_about(topic)).map(|found| found.grade)
 }
 
 fn next_commands(doctor: &Diagnosis, file: &Path, sudo: &str) -> Vec<String> {
@@ -154,13 +155,13 @@ fn next_commands(doctor: &Diagnosis, file: &Path, sudo: &str) -> Vec<String> {
     if doctor.report.grade == Grade::Failed {
         return vec![format!("{sudo}capstan init{config}")];
     }
-    let is_ok = |what: &str| grade_of(doctor, what) == Some(Grade::Ok);
+    let is_ok = |topic| grade_of(doctor, topic) == Some(Grade::Ok);
     let register = format!("{sudo}capstan operator register{config} --fee 1770000000 --calldata");
     let start = match file == Path::new(PACKAGE_CONFIG) && Path::new("/run/systemd/system").exists() {
         true => "sudo systemctl enable --now capstan".to_owned(),
         false => format!("capstan run{config}"),
     };
-    let steps = [(is_ok("registration"), register), (is_ok("node"), start)];
+    let steps = [(is_ok(Topic::Registration), register), (is_ok(Topic::Node), start)];
     steps.into_iter().filter(|(is_done, _)| !is_done).map(|(_, command)| command).collect()
 }
 

@@ -3,7 +3,7 @@
 
 mod configuration;
 mod contents;
-mod disks;
+pub(crate) mod disks;
 mod history;
 mod ledger;
 mod personal;
@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use clap::Args;
+use daemon::config::Layer;
 use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::describe::Description;
@@ -127,8 +128,8 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
     let mut names = Pseudonyms::default();
     configuration.add_personal_details(&mut names);
     told_url.iter().for_each(|url| names.add_address(url.as_str()));
-    let sources = own.iter().flatten().flat_map(|own| &own.settings).map(|setting| setting.source.as_str());
-    let node_files = sources.filter(|source| is_file_name(source)).map(Path::new);
+    let sources = own.iter().flatten().flat_map(|own| &own.settings).map(|setting| &setting.source);
+    let node_files = sources.filter(|source| source.layer == Layer::File).map(|file| Path::new(&file.name));
     let given = [&args.node.config, &args.token_file, &data_dir].into_iter().flatten().map(PathBuf::as_path);
     given.chain(node_files).for_each(|path| names.add_path(path));
     names.add_this_machine();
@@ -148,11 +149,6 @@ pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
 
     let (summary, tar) = contents.pack()?;
     destination.write(&subject.disks, &summary, &tar, out)
-}
-
-/// Whether a setting's source is the configuration file.
-fn is_file_name(source: &str) -> bool {
-    source != "default" && !source.starts_with("--") && !source.starts_with("CAPSTAN__")
 }
 
 /// Adds settings and versions: the running node's own, or else those of the configuration.

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use daemon::trial::{Comparison, Order, Seen, Trip, Usage};
+use journal::DutyRole;
+use operator::dry_run::Outcome;
+use schemars::JsonSchema;
 use serde::Serialize;
 use types::NetworkRules;
 
@@ -14,7 +17,7 @@ use crate::commands::pseudonyms;
 /// Steps no trial covers.
 const NEEDS_A_KEY: &str = "decrypting shares, signing, submitting, exits, MEV builder blocks";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Verdict {
     /// Every check ran, and none failed.
@@ -37,9 +40,9 @@ impl Verdict {
     }
 }
 
-#[derive(Serialize)]
-pub(super) struct Report {
-    pub verdict: Verdict,
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Report {
+    pub(super) verdict: Verdict,
     version: &'static str,
     network: String,
     operator: u64,
@@ -63,7 +66,7 @@ pub(super) struct Report {
 }
 
 /// Duties not done for one reason: their count and first example.
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Reason {
     role: &'static str,
     outcome: &'static str,
@@ -74,7 +77,7 @@ struct Reason {
     detail: String,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, JsonSchema)]
 struct Messages {
     /// Messages we published; relayed ones do not count.
     sent: u64,
@@ -118,10 +121,11 @@ impl Report {
         let mut not_tried = vec![NEEDS_A_KEY];
         not_tried.extend((!order.asks_block).then_some("requesting a block (--no-block)"));
         let is_judged =
-            |role| duties.get(role).is_some_and(|outcomes| outcomes.keys().any(|name| *name != "excused"));
-        not_tried
-            .extend((!is_judged("proposer")).then_some("checking a decided block: no block was decided"));
-        if !is_judged("validator_registration") && !is_judged("proposer_preferences") {
+            |role| tally.duties.keys().any(|(of, outcome)| *of == role && *outcome != Outcome::Excused);
+        not_tried.extend(
+            (!is_judged(DutyRole::Proposer)).then_some("checking a decided block: no block was decided"),
+        );
+        if !is_judged(DutyRole::ValidatorRegistration) && !is_judged(DutyRole::ProposerPreferences) {
             not_tried.push("comparing fee recipient and gas limit: no registration or preferences were seen");
         }
         Self {
