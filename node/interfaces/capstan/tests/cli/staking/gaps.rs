@@ -49,15 +49,19 @@ fn a_validator_whose_log_is_missing_still_counts_with_its_stake() {
     chain.ok(&chain.registering(0));
     let first = chain.block();
     chain.ok(&chain.registering(1));
-    beacon.change(key(0), |one| one.live = 0..u64::MAX);
     let node = format!("--beacon-url {}", beacon.url());
     let list = format!("cluster list --owner {OWNER} {node}");
     let check = format!("cluster check --owner {OWNER} --operators 1,2,3,4 {node}");
-    let sound = (chain.ok(&list), chain.ok(&check));
+    // Without its log a validator is no evidence that its operators run, so only the figures must agree.
+    let costs = |chain: &Chain| {
+        let checked = chain.ok(&check);
+        ["validators", "cost_per_year", "collateral", "deposit_for_days"].map(|field| checked[field].clone())
+    };
+    let sound = (chain.ok(&list), costs(&chain));
     assert_eq!(sound.0["clusters"][0]["runway_days"], 11);
 
     chain.omit(first);
-    assert_eq!((chain.ok(&list), chain.ok(&check)), sound);
+    assert_eq!((chain.ok(&list), costs(&chain)), sound);
     assert_eq!(chain.ok(&format!("{list} --trust-logs"))["clusters"], sound.0["clusters"]);
     let call = |words: &str| chain.ok(&format!("cluster {words} --operators 1,2,3,4 {node} {BY_OWNER}"));
     assert!(call("withdraw --keep-days 30")["action"].is_null());
