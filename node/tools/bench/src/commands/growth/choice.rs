@@ -6,12 +6,9 @@ use anyhow::Result;
 
 use super::meter::{Cost, Done};
 use super::pool::{chain, public_keys};
-use super::stage::{Size, Stage};
+use super::stage::{IN_A_CLUSTER, Size, Stage};
 use super::table::Column;
 use crate::commands::committee::cluster::OWNER;
-
-/// The validators that `ready` is asked about: one transaction's worth.
-const CHECKED: usize = 80;
 
 /// With 3,000 validators of its own, the contract has 130,000.
 pub const fn size(validators: usize) -> Size {
@@ -21,7 +18,8 @@ pub const fn size(validators: usize) -> Size {
 pub fn run(program: &Path, size: Size, column: Column<'_>) -> Result<()> {
     let mut stage = Stage::new(program, size, column)?;
     let clients = format!("{} --beacon-url {}", chain(&stage), stage.beacon);
-    let keys = public_keys(&stage.cluster.validators[..CHECKED.min(size.validators)]);
+    // Only the operators of the first cluster have real keys.
+    let keys = public_keys(&stage.cluster.validators[..IN_A_CLUSTER]);
     let rows = [
         ("operators, main network", format!("operators {clients} --running"), Done::Prints(" yes ")),
         (
