@@ -154,6 +154,7 @@ fn of_staking(error: &staking::Error) -> Option<Exit> {
         staking::Error::Chain(error) => exit_code_for(error),
         staking::Error::File(error) => exit_code_for(error),
         staking::Error::Stopped { source, .. } => exit_code_for(&**source),
+        staking::Error::PartlyWithdrawn { .. } => Some(Exit::Decide),
         staking::Error::Argument(_) | staking::Error::Declined => Some(Exit::Usage),
         _ => None,
     }

@@ -66,7 +66,7 @@ impl NamingArgs {
         for file in &self.validator_file {
             let flag = format!("--validator-file {}", file.display());
             let text = text::read(file, MAX_FILE).with_context(|| flag.clone())?;
-            all.extend(names::parse(&text).map_err(|why| usage(format!("{flag}: {why}")))?);
+            all.extend(names::parse_file(&text).map_err(|why| usage(format!("{flag}: {why}")))?);
         }
         let mut seen = BTreeSet::new();
         all.retain(|name| seen.insert(*name));

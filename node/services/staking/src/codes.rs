@@ -18,6 +18,7 @@ impl Error {
             Self::Chain(error) | Self::Approval(error) => error.code(),
             Self::Beacon(failure) => failure.code(),
             Self::Stopped { source, .. } => source.code(),
+            Self::PartlyWithdrawn { .. } => ErrorCode::MaybeDone,
             Self::Unchecked { cause, .. } | Self::NoQuorum { cause, .. } => *cause,
             Self::NoBeacon => ErrorCode::BeaconNodeRequired,
             Self::File(FileError::Io { .. }) => ErrorCode::StorageFailed,
@@ -43,7 +44,7 @@ impl Error {
     pub fn transaction(&self) -> Option<B256> {
         match self {
             Self::Chain(error) | Self::Approval(error) => error.transaction(),
-            Self::Stopped { source, .. } => source.transaction(),
+            Self::Stopped { source, .. } | Self::PartlyWithdrawn { source, .. } => source.transaction(),
             _ => None,
         }
     }

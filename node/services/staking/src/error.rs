@@ -11,8 +11,8 @@ use crate::Risk;
 use crate::chain::beacon::BeaconFailure;
 use crate::chain::{ChainError, Money};
 
-/// Why an operation failed. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`].
-/// A [`ChainError::Layout`] can also end a registration between two batches.
+/// Why an operation failed. Nothing was sent, unless the error names a transaction or is [`Error::Stopped`]
+/// or [`Error::PartlyWithdrawn`]. A [`ChainError::Layout`] can also end a registration between two batches.
 ///
 /// Messages are for people, and name the remedy as the program `capstan` offers it. Programs use
 /// [`Error::code`].
@@ -49,6 +49,12 @@ pub enum Error {
     /// The batches before this one are done.
     #[error("stopped at batch {batch} of {batches}; run the same command again to resume")]
     Stopped { batch: usize, batches: usize, source: Box<Error> },
+    /// The withdrawals of the validators before `next` are requested, and the same call would repeat them.
+    #[error(
+        "stopped after {}: do not run the same command again, but name only the validators from {next} on",
+        plural(*.done, "withdrawal")
+    )]
+    PartlyWithdrawn { done: usize, next: PublicKeyBytes, source: Box<Error> },
     /// The key shares conflict with each other or with the chain.
     #[error("{0}")]
     Keyshares(String),

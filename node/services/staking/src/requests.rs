@@ -258,7 +258,7 @@ impl Staking {
                     .await
                 {
                     Err(error) if place > 0 && caller.sends() => {
-                        Err(Error::Stopped { batch: place + 1, batches: wanted.len(), source: error.into() })
+                        Err(stopped(request, limits, &wanted, place, error))
                     }
                     made => made,
                 }?);
@@ -267,6 +267,24 @@ impl Staking {
             caller.finish()?;
         }
         Ok(Requested { request, from, transactions, already_requested, unfit, runway })
+    }
+}
+
+/// The error of a run whose requests before `place` are made. A second run skips those, unless it may repeat
+/// withdrawals.
+fn stopped(
+    request: Request,
+    limits: RequestLimits,
+    wanted: &[PublicKeyBytes],
+    place: usize,
+    error: Error,
+) -> Error {
+    let source = Box::new(error);
+    match wanted.get(place) {
+        Some(&next) if limits.allow_repeat && matches!(request, Request::Withdrawal { .. }) => {
+            Error::PartlyWithdrawn { done: place, next, source }
+        }
+        Some(_) | None => Error::Stopped { batch: place + 1, batches: wanted.len(), source },
     }
 }
 

@@ -75,6 +75,23 @@ impl FromStr for Names {
     }
 }
 
+/// As [`parse`]. A file's single line may be a row of a table, which an argument is not.
+pub(super) fn parse_file(text: &str) -> Result<Vec<Name>, String> {
+    let names = parse(text)?;
+    let rows = rows(text);
+    if let [(number, line)] = rows[..]
+        && !line.contains(['[', '{'])
+        && (has_thousands(line) || is_mixed(&names))
+    {
+        return Err(format!("line {number} may be one validator or several: write one a line"));
+    }
+    Ok(names)
+}
+
+fn is_mixed(names: &[Name]) -> bool {
+    names.iter().any(|name| name.index().is_some()) && names.iter().any(|name| name.key().is_some())
+}
+
 /// Reads at least one validator: an empty list must not come to mean all.
 pub(super) fn parse(text: &str) -> Result<Vec<Name>, String> {
     let text = text.trim_start_matches('\u{feff}');
@@ -120,10 +137,14 @@ fn add_json(value: &Value, names: &mut Vec<Name>) -> Result<(), String> {
 /// A line with its number.
 type Row<'a> = (usize, &'a str);
 
-fn of_lines(text: &str) -> Result<Vec<Name>, String> {
+fn rows(text: &str) -> Vec<Row<'_>> {
     // Old Macs and their spreadsheets end lines with a bare carriage return.
     let lines = (1..).zip(text.lines().flat_map(|line| line.split('\r')));
-    let rows: Vec<Row<'_>> = lines.filter(|(_, line)| !items(line).is_empty()).collect();
+    lines.filter(|(_, line)| !items(line).is_empty()).collect()
+}
+
+fn of_lines(text: &str) -> Result<Vec<Name>, String> {
+    let rows = rows(text);
     let Some(((_, header), body)) = rows.split_first() else { return Ok(Vec::new()) };
     let separator = ['\t', ';'].into_iter().find(|it| header.contains(*it)).unwrap_or(',');
     let columns: Vec<_> = header.split(separator).map(letters).collect();
@@ -144,7 +165,13 @@ fn cell((number, line): Row<'_>, separator: char, column: usize, width: usize) -
     if cells.len() != width {
         return Err(format!("line {number}: it has other columns than the header"));
     }
-    cells[column].trim().trim_matches('"').parse().map_err(|why| format!("line {number}: {why}"))
+    let read = |cell: &str| cell.trim().trim_matches('"').parse::<Name>();
+    let name = read(cells[column]).map_err(|why| format!("line {number}: {why}"))?;
+    // A column "index" beside keys may only number the rows.
+    if name.index().is_some() && cells.iter().any(|cell| matches!(read(cell), Ok(Name::Key(_)))) {
+        return Err(format!("line {number} has an index and a key: head the keys' column with pubkey"));
+    }
+    Ok(name)
 }
 
 /// What a line of a list has before its comment.
@@ -214,6 +241,18 @@ mod tests {
             format!("{}\n{}", json!({ "pubkey": ONE }), json!({ "pubkey": TWO })),
         ] {
             assert_eq!(parse(&text), Ok(vec![Name::Key(ONE), Name::Key(TWO)]), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_number_beside_a_key_is_not_taken_for_an_index() {
+        for text in
+            [format!("index,key\n1,{ONE}"), format!("#,pubkey\n1,{ONE}"), format!("{ONE},32"), "1,002".into()]
+        {
+            assert!(parse_file(&text).unwrap_err().starts_with("line"), "{text}");
+        }
+        for text in [format!("{ONE},{TWO}"), "1001,1002".into(), json!([7, ONE]).to_string()] {
+            assert_eq!(parse_file(&text).map(|names| names.len()), Ok(2), "{text}");
         }
     }
 

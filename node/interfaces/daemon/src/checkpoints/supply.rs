@@ -280,9 +280,12 @@ pub async fn write(
 ) -> anyhow::Result<Offer> {
     files::refuse_existing(path)?;
     let rules = crate::setup::rules(config)?;
-    let archive = Archive::read_only(&config.data_dir, &rules)?;
-    let offered = archive.offered();
     let not_kept = || coded(ErrorCode::NotSynced, CheckpointError::NotKept.to_string());
+    let archive = match Archive::read_only(&config.data_dir, &rules) {
+        Err(CheckpointError::NotKept) => return Err(not_kept().into()),
+        opened => opened?,
+    };
+    let offered = archive.offered();
     let block = block.or(offered.first().copied()).or(archive.newest()).ok_or_else(not_kept)?;
     let head = archive.head(block).with_context(|| {
         coded(ErrorCode::NotFound, format!("this node only serves checkpoints for blocks {offered:?}"))

@@ -1,6 +1,7 @@
 //! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
@@ -81,6 +82,8 @@ pub struct Caller<'a> {
     unsent_deposits: U256,
     /// Set if a previous run may just have made the same payment; builds the error.
     doubt: Option<fn(Address) -> ChainError>,
+    /// A second run would pay again. Atomic, since the caller is shared while a plan is made.
+    is_unrepeatable: AtomicBool,
     /// How long one call may take to get into a block.
     time_to_land: Duration,
 }
@@ -127,7 +130,15 @@ impl<'a> Caller<'a> {
             let mode = safe.map_or(Mode::Show, |file| Mode::Safe { files: vec![file], batches: Vec::new() });
             (named.ok_or_else(unnamed)?, mode)
         };
-        Ok(Self { registry, account, mode, unsent_deposits: U256::ZERO, doubt, time_to_land })
+        Ok(Self {
+            registry,
+            account,
+            mode,
+            unsent_deposits: U256::ZERO,
+            doubt,
+            is_unrepeatable: AtomicBool::new(false),
+            time_to_land,
+        })
     }
 
     /// Whether calls are only shown.
@@ -152,6 +163,7 @@ impl<'a> Caller<'a> {
     /// The command waited for a pending transaction, or was too late to replace it. That may have been an
     /// interrupted run's identical call.
     pub fn must_not_repeat(&self) -> Result<(), ChainError> {
+        self.is_unrepeatable.store(true, Ordering::Relaxed);
         self.doubt.map_or(Ok(()), |error| Err(error(self.account)))
     }
 
@@ -241,7 +253,13 @@ impl<'a> Caller<'a> {
                 if let Some(layout) = layout {
                     Box::pin(self.registry.must_take(layout, self.time_to_land)).await?;
                 }
-                let Mined { hash, block, events, .. } = sender.send(to, call).await?;
+                let Mined { hash, block, events, .. } = match sender.send(to, call).await {
+                    // The other transaction may be this payment, from a run beside this one.
+                    Err(ChainError::AccountInUse(account)) if *self.is_unrepeatable.get_mut() => {
+                        Err(ChainError::MaybeRepeated(account))
+                    }
+                    sent => sent,
+                }?;
                 if let Some(layout) = layout {
                     Box::pin(self.registry.must_have_landed_in_time(layout, hash, block)).await?;
                 }

@@ -189,6 +189,12 @@ pub(super) fn is_spent(error: &ChainError) -> bool {
     message_contains(error, &["nonce too low", "oldnonce"])
 }
 
+/// Whether the error is one that a gateway gives when its client has not answered, and so may have the
+/// transaction: "internal error" or "resource unavailable" (EIP-1474).
+pub(super) const fn may_be_forwarded(error: &ChainError) -> bool {
+    matches!(error, ChainError::Refused { code: -32603 | -32002, .. })
+}
+
 fn message_contains(error: &ChainError, phrases: &[&str]) -> bool {
     let ChainError::Refused { message, .. } = error else { return false };
     let message = message.to_lowercase();

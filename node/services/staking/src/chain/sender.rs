@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::error::ChainError;
 use super::eth::{Seen, event};
 pub use super::fate::Sent;
-use super::fate::{POLL, is_known, is_outbid, is_spent};
+use super::fate::{POLL, is_known, is_outbid, is_spent, may_be_forwarded};
 use super::funds::Asset;
 use super::gas::{GasCeilings, NEW_SLOTS_GAS, SETTLEMENT_GAS, limit_for, max_transaction_gas};
 use super::registry::Registry;
@@ -226,6 +226,7 @@ impl<'a> Sender<'a> {
                     // The client may be indexing, or another client responded: only an unused nonce proves it
                     // was not accepted.
                     let is_free = !is_spent(&source)
+                        && !may_be_forwarded(&source)
                         && (replaces || rpc.next_nonce(from).await.is_ok_and(|next| next <= nonce));
                     let (hash, source) = (signed.hash, Box::new(source));
                     return Err(if is_free {

@@ -84,7 +84,7 @@ impl Mover<'_> {
     }
 
     /// Whether these validators, which nobody holds, were all removed and have had no signer since.
-    async fn are_stranded(&self, keys: &[PublicKeyBytes], history: &History) -> Result<bool> {
+    pub(super) async fn are_stranded(&self, keys: &[PublicKeyBytes], history: &History) -> Result<bool> {
         let Some(first_removal) = keys.iter().map(|key| history.claim(key).released).min().flatten() else {
             return Ok(false);
         };

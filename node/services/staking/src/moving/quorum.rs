@@ -6,8 +6,8 @@ use api_client::ErrorCode;
 use keyshares::Item;
 use types::PublicKeyBytes;
 
-use super::Mover;
 use super::wait::HANDOVER_EPOCHS;
+use super::{Mover, holders};
 use crate::chain::history::History;
 use crate::judgement::Judgement;
 use crate::{Answer, Error, Quorum, Result};
@@ -15,9 +15,9 @@ use crate::{Answer, Error, Quorum, Result};
 impl Mover<'_> {
     /// Judges the committees of the shares that are still to be registered.
     ///
-    /// One that is known to be dead is refused. One that is merely unknown is refused if its validators would
-    /// leave a signer that works. Those that are offline lose nothing, and an interrupted move must be able
-    /// to end after its own removal has taken the evidence away.
+    /// One that is known to be dead is refused, unless the validators are removed already: an interrupted
+    /// move must be able to end after its own removal has taken the evidence away. One that is merely unknown
+    /// is refused if its validators would leave a signer that works. Those that are offline lose nothing.
     pub(super) async fn must_have_quorum(&self, items: &[Item], history: &History) -> Result<Vec<Quorum>> {
         let key_of = |item: &Item| item.data.public_key;
         let old = items.iter().flat_map(|item| history.claim(&key_of(item)).operators);
@@ -32,7 +32,9 @@ impl Mover<'_> {
                 _ if self.how.trust_operators => false,
                 Answer::Yes => false,
                 Answer::Unknown => self.have_working_signer(&keys, history, &judgement).await?,
-                Answer::No => true,
+                Answer::No => {
+                    !holders(&keys, history).is_empty() || !self.are_stranded(&keys, history).await?
+                }
             };
             if is_refused {
                 let failure = judgement.failure().filter(|_| quorum.answer == Answer::Unknown);

@@ -72,14 +72,18 @@ async fn a_transaction_that_was_taken_is_not_called_refused() {
 /// Whoever is told that it was not taken runs the command again, and pays twice.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_transaction_whose_nonce_may_be_used_needs_a_decision() {
-    for (words, is_count_old) in [("internal error", false), ("nonce too low", true)] {
+    for (code, words, is_count_old) in [
+        (-32000, "internal error", false),
+        (-32000, "nonce too low", true),
+        (-32603, "upstream timed out", true),
+    ] {
         let mut world = World::start(&[]);
         let (url, faults) = proxy::before(world.anvil.rpc, move |method, _| match method {
             "eth_getTransactionByHash" => Some(json!(null)),
             "eth_getTransactionCount" if is_count_old => Some(json!("0x0")),
             _ => None,
         });
-        *faults.refuses_taken.lock().unwrap() = Some(test_support::rpc::RpcError::new(-32000, words));
+        *faults.refuses_taken.lock().unwrap() = Some(test_support::rpc::RpcError::new(code, words));
         world.url = url;
         let registry = world.registry().await;
         let mut sender = impatient_sender(&registry, 0).await;

@@ -17,7 +17,7 @@ fn generated_clients_read_a_node_with_validators() {
 
     let beacon = background(FakeNode::start());
     answer_stakes(&beacon);
-    let mut node = Node { beacon: vec![beacon.url.clone()], ..Node::new() };
+    let mut node = Node { beacon: vec![beacon.url], ..Node::new() };
     node.start(&chain.url, "[checkpoint]\nserve = true\n");
     node.until("/v1/checkpoints", |offers| offers["checkpoints"][0].is_object());
     node.until("/v1/validators", |page| page["validators"][0].is_object());

@@ -361,6 +361,16 @@ fn a_validator_at_work_is_not_moved_to_operators_without_evidence() {
 }
 
 #[test]
+fn a_move_goes_on_when_its_removal_leaves_only_a_silent_cluster() {
+    let mut world = World::start();
+    world.cluster(OWNER, FOUR, 0..1, true);
+    world.cluster(OPERATOR, FOUR, 1..2, false);
+    world.write("new", world.split(OWNER, FOUR, 0..1));
+    assert!(world.chain.ends(3, &world.with(MOVE))["removed"].is_object());
+    assert_eq!(world.chain.ends(3, &world.with(MOVE))["quorums"][0]["answer"], "no");
+}
+
+#[test]
 fn a_validator_that_is_offline_may_go_to_unknown_operators_but_not_to_dead_ones() {
     let mut world = World::start();
     world.cluster(OWNER, FOUR, 0..1, false);

@@ -222,6 +222,18 @@ fn a_second_run_repeats_nothing_that_is_under_way() {
 }
 
 #[test]
+fn withdrawals_that_stop_halfway_are_not_to_be_repeated() {
+    let layers = Layers::start(&[(2, 64), (2, 64)]);
+    // The fee is read from the queue's tail instead of the excess, so it doubles with each request.
+    let rising = code(WITHDRAWALS).replace("0x5f54600c9004", "0x6003545b5b5b");
+    layers.chain.rpc.call("anvil_setCode", &json!([WITHDRAWALS, rising]));
+    let words = format!("request withdrawal --amount 8eth --allow-repeat --max-fee 1wei {BY_KEY}");
+    let error = &layers.chain.ends(3, &layers.line(&words, &[0, 1]))["error"];
+    assert_eq!((&error["code"], &error["retryable"]), (&json!("maybe_done"), &json!(false)), "{error}");
+    assert!(error.to_string().contains(&format!("from {} on", key(1))), "{error}");
+}
+
+#[test]
 fn a_consolidation_does_not_lead_its_cluster_into_liquidation() {
     let layers = Layers::start(&[(2, 32), (2, 288), (2, 1_760)]);
     let chain = &layers.chain;
