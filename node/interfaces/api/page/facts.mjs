@@ -3,6 +3,8 @@ import { levelAmong } from "./causes.mjs";
 import { bytes, clock, count, day, isWeak, operators, plain, plural, sentence, span, worstFirst } from "./words.mjs";
 /** @import { Disk, Fact, Finding, Level, NextFork, Status } from "./types.d.ts" */
 
+const WRONG_FINDINGS = new Set(["other_block", "other_state"]);
+
 /** @param {string} name @param {string} text @param {Level} [level] @returns {Fact} */
 const fact = (name, text, level = "none") => ({ name, text, level });
 /** Shown only on request. @param {string} name @param {string} text @returns {Fact} */
@@ -46,7 +48,7 @@ function completenessFacts({ completeness, digest, block }) {
       all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; ${stopped ?? "the rest follows in the background"}`, isProven ? "good" : "none"));
     }
     if (checkpoint) {
-      const isWrong = checkpoint.finding.startsWith("other");
+      const isWrong = WRONG_FINDINGS.has(checkpoint.finding);
       const verdict = isWrong ? ": wrong, not used" : checkpoint.finding === "same" ? ": confirmed" : "";
       all.push(checked("Checkpoint", `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, isWrong));
     }
@@ -56,7 +58,7 @@ function completenessFacts({ completeness, digest, block }) {
     }
     if (repaired > 0) all.push(detail("Repaired", `${plural(repaired, "gap")} in the registry`));
     if (snapshot) {
-      const isWrong = snapshot.finding.startsWith("other");
+      const isWrong = WRONG_FINDINGS.has(snapshot.finding);
       const text = `of block ${count(snapshot.block)}: ${isWrong ? "wrong" : plain(snapshot.finding)}`;
       all.push(checked("Snapshot", text, isWrong));
     }

@@ -13,7 +13,7 @@ mod watch;
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{Result};
+use anyhow::Result;
 use common::Reporter;
 use operator::dry_run::DryRun;
 use tokio_util::sync::CancellationToken;

@@ -4,8 +4,8 @@
 
 mod bad_day;
 mod contract;
-mod ports;
 mod description;
+mod ports;
 mod reference;
 
 use std::sync::Arc;

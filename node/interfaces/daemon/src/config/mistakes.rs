@@ -62,9 +62,14 @@ pub(crate) fn placeholder(text: &str) -> Option<&'static str> {
                 .iter()
                 .any(|(open, close)| part.starts_with(open) && part.ends_with(close))
     };
+    // Receivers such as ntfy take a template for the message in the query.
+    let outside_templates = match place.split_once('?') {
+        Some((path, query)) => format!("{path}?{}", query.replace("{{.", "")),
+        None => place.to_owned(),
+    };
     if let Some(why) = left_out_part(text) {
         Some(why)
-    } else if has_placeholder(place) || login.split(':').any(is_enclosed) {
+    } else if has_placeholder(&outside_templates) || login.split(':').any(is_enclosed) {
         Some(
             "has a placeholder or an unexpanded variable: replace it with its value, or percent-encode a $ or < that is meant",
         )

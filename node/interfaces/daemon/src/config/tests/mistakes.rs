@@ -45,6 +45,13 @@ fn a_placeholder_or_a_wrong_unit_is_refused_in_every_setting_without_its_value()
 }
 
 #[test]
+fn a_receivers_own_template_is_no_placeholder() {
+    let is_refused = |url| crate::config::mistakes::placeholder(url).is_some();
+    assert!(!is_refused("https://ntfy.sh/ours?tpl=yes&message={{.type}}"));
+    assert!(is_refused("https://ntfy.sh/{{.topic}}") && is_refused("https://ntfy.sh/ours?auth={{token}}"));
+}
+
+#[test]
 fn a_restore_reads_a_file_with_placeholders() {
     let dir = tempfile::tempdir().unwrap();
     load_for_data(&layers(dir.path(), &FILE.replace("token", "PUT-BACK-1"))).unwrap();
