@@ -71,9 +71,10 @@ fn sample(arg: &clap::Arg) -> &'static str {
         (_, "URL") => nowhere(),
         (_, "FILE" | "DIR") => "new",
         ("owner", _) | (_, "ADDRESS" | "ADDRESS,..") => ADDRESS,
-        (_, "KEY" | "KEY,KEY,..") => KEY,
+        (_, "KEY" | "KEY,KEY,.." | "KEY|INDEX" | "KEY|INDEX,..") => KEY,
         (_, "ID,ID,..") => "1,2,3,4",
         (_, "AMOUNT") => "1eth",
+        (_, "AMOUNT[/year]") => "1gwei",
         (_, "IP") => "127.0.0.1",
         (_, "IP:PORT") => "127.0.0.1:0",
         (_, "SHELL") => "bash",
@@ -114,7 +115,7 @@ impl Leaf {
         let is_wanted = |arg: &&clap::Arg| arg.is_required_set() || wanted.contains(&arg.get_id().as_str());
         let mut chosen: Vec<_> = all.iter().copied().filter(is_wanted).collect();
         // One of each choice, such as the way to sign.
-        let usual = ["calldata", "amount", "public_key", "socket", "operators_file", "owner"];
+        let usual = ["calldata", "amount", "validator", "socket", "operators_file", "owner"];
         let config = wanted.contains(&"config").then_some("config");
         chosen.retain(|arg| arg.get_id() != "config" || missing == "config");
         let usual: Vec<_> = usual.into_iter().chain(config).collect();
