@@ -151,8 +151,11 @@ async fn a_pause_that_comes_with_a_crash_keeps_no_event_for_ever() {
 async fn a_receiver_that_is_gone_or_asks_for_a_pause_is_left_alone_until_a_reload() {
     let down = Receiver::start(503).await;
     for (status, wait, said) in [(410, "", "once a day"), (429, "900", "900 s"), (500, "900", "900 s")] {
-        let answer = (StatusCode::from_u16(status).unwrap(), [("retry-after", wait)]);
-        let ((webhook, asked), journal) = (scripted(move |_| answer).await, Journal::new());
+        let next_status = Arc::new(Mutex::new(StatusCode::from_u16(status).unwrap()));
+        let answer = move |_: &str| {
+            (std::mem::replace(&mut *next_status.lock().unwrap(), StatusCode::OK), [("retry-after", wait)])
+        };
+        let ((webhook, asked), journal) = (scripted(answer).await, Journal::new());
         journal.append(1);
         let all = || subscribers([("paused", Target::Webhook(webhook())), ("down", down.target())]);
         let deliveries = Deliveries::open(journal.log.clone(), all()).unwrap();
@@ -163,10 +166,11 @@ async fn a_receiver_that_is_gone_or_asks_for_a_pause_is_left_alone_until_a_reloa
             until(&deliveries, |_| down.received.lock().unwrap().len() > 3).await;
             assert_eq!(asked.lock().unwrap().len(), 1, "{status}");
             deliveries.replace(all()).unwrap();
-            until(&deliveries, |_| asked.lock().unwrap().len() == 2).await;
+            until(&deliveries, |all| all[0].backlog == 0).await;
         })
         .await;
-        assert_eq!(deliveries.status().subscribers[0].backlog, 1);
+        let paused = &deliveries.status().subscribers[0];
+        assert_eq!((paused.delivered, paused.dead_letters, asked.lock().unwrap().len()), (1, 0, 2));
     }
 }
 
