@@ -182,7 +182,9 @@ pub(crate) struct LowRunway {
     pub operators: Vec<OperatorId>,
     /// Whole days until the cluster can be liquidated.
     pub runway_days: u64,
-    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter. Absent in
+    /// events that an older version wrote.
+    #[schemars(skip_serializing_if = "std::ops::Not::not")]
     pub is_upper_bound: bool,
     /// The threshold that was crossed.
     pub below_days: u64,
@@ -198,7 +200,9 @@ pub(crate) struct FallingRunway {
     pub operator: Option<OperatorId>,
     /// Whole days until the cluster can be liquidated, if it paid more from now on.
     pub runway_days: u64,
-    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter.
+    /// Some stake of the cluster is not known or not deposited yet, so the runway may be shorter. Absent in
+    /// events that an older version wrote.
+    #[schemars(skip_serializing_if = "std::ops::Not::not")]
     pub is_upper_bound: bool,
     /// The runway in days at the current cost; null if the cluster pays nothing.
     pub contract_runway_days: Option<u64>,

@@ -23,7 +23,7 @@ fn told(journal: &Journal, field: &str) -> Vec<u64> {
 }
 
 #[test]
-fn a_runway_that_is_an_upper_bound_says_so() {
+fn a_runway_that_is_an_upper_bound_says_so_and_older_events_still_fit() {
     let journal = Journal::new();
     journal
         .log
@@ -36,8 +36,11 @@ fn a_runway_that_is_an_upper_bound_says_so() {
         is_upper_bound: true,
     };
     journal.log.report_runways(vec![low]).unwrap();
-    let bounds: Vec<_> = journal.all().iter().map(|event| event.data["is_upper_bound"].as_bool()).collect();
-    assert_eq!(bounds, [Some(true); 2]);
+    let mut events = journal.all();
+    for event in &mut events {
+        assert_eq!(event.data.as_object_mut().unwrap().remove("is_upper_bound"), Some(true.into()));
+    }
+    assert_eq!((events.len(), super::schemas::schema_problem(&events).as_str()), (2, ""));
 }
 
 #[test]
