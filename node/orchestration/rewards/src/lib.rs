@@ -45,8 +45,8 @@ pub use retired::retire_contract;
 pub use roster::History;
 pub use schedule::run;
 pub use sums::{
-    Amounts, BlockRewards, ClusterRewards, DayRewards, EpochRewards, Joined, Part, Parts, Payloads, Rewards,
-    State, Sums, Tally, UnknownPart, ValidatorRewards,
+    Amounts, BlockRewards, ClusterRewards, DayRewards, EpochRewards, EstimatedFields, Joined, Part, Parts,
+    Payloads, Rewards, State, Sums, Tally, UnknownPart, ValidatorRewards,
 };
 pub use table::{RewardTable, ether, ether_of_wei};
 

@@ -29,6 +29,21 @@ pub struct Rewards {
     pub end_time: Option<u64>,
     /// If this response is partial: the `to_epoch` with which to request the rest.
     pub rest_to_epoch: Option<u64>,
+    /// The fields of every `gwei` in this response that are estimates. The others are what the chain paid.
+    pub estimates: EstimatedFields,
+}
+
+/// The names of the amounts that are estimates.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct EstimatedFields(Vec<String>);
+
+impl Default for EstimatedFields {
+    fn default() -> Self {
+        let losses = ["ideal", "lost_by_cause", "lost_by_operator"];
+        let payloads = ["missed_payloads_by_cause", "missed_payloads_by_operator"];
+        Self(losses.into_iter().chain(payloads).map(str::to_owned).collect())
+    }
 }
 
 /// How far a figure can be trusted: `known` agrees with the change of a balance, `unchecked` was reported but

@@ -280,6 +280,13 @@ async fn every_gwei_below_the_ideal_has_a_cause_and_the_absent_share_it() {
             .into(),
     };
     assert_eq!(all.total.gwei, Some(expected));
+    let shown = serde_json::to_value(&all).unwrap();
+    let mut exact = shown["total"]["gwei"].as_object().unwrap().clone();
+    for estimate in shown["estimates"].as_array().unwrap() {
+        exact.remove(estimate.as_str().unwrap()).unwrap();
+    }
+    exact.sort_keys();
+    assert_eq!(exact.keys().collect::<Vec<_>>(), ["attestations", "blocks", "earned", "sync_committee"]);
     let blocks: Vec<_> =
         all.blocks.iter().map(|one| (one.slot, one.missed_because.as_deref(), one.value_wei)).collect();
     assert_eq!(blocks, [(19, None, Some(Wei(55))), (20, Some("not_decided"), Some(Wei(77_000_000_000)))]);
