@@ -174,6 +174,7 @@ const SLICES = {
   "other-nodes": [network("go-node", 23), network("go-and-back", 8), network("ssv-dkg", 2)],
   lighthouse: [network("lighthouse", 30)],
   anchor: [network("anchor", 16)],
+  "anchor-cost": [network("anchor-cost", 18)],
   chart: [
     script("chart", 8, `scripts/chart --binary ${PROGRAMS}/capstan --dir .everything/chart`, {
       ...networkInputs(null, ["deploy/chart", "deploy/manual/KUBERNETES.md", "deploy/alerts.yml", "deploy/grafana", "deploy/tests/alerts.yml", "scripts/promtool", "scripts/netns.d/relay.mjs"]),
@@ -207,6 +208,7 @@ const SLICES = {
   "bench-start": [bench("checkpoint", 20), bench("aged", 15)],
   "bench-commands": [bench("commands", 15)],
   "bench-relay": [bench("wide relay", 20), bench("wide first-start", 8)],
+  "bench-public": [bench("wide public", 35)],
   "bench-many": [bench("wide committees", 7), bench("wide large", 7), bench("wide strangers", 9), bench("wide scale", 12)],
   // Long enough for the ledger to be full, after which memory must not grow.
   "bench-long": [bench("wide strangers --slots 320", 35)],

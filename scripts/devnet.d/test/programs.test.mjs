@@ -1,6 +1,7 @@
 // The scenarios with ready programs: that they never pass without these, their plans, and their judgements.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { describeShare, meanOf } from "../judge/processor.mjs";
 import { badDuties } from "../judge/real-nodes.mjs";
 import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
@@ -8,13 +9,13 @@ import { packageDir, repository } from "../lib/layout.mjs";
 import { readMetrics } from "../lib/metrics.mjs";
 import { clusterValidators, range } from "../lib/plans.mjs";
 import { refusalsIn, verdictsIn as anchorVerdictsIn } from "../scenarios/anchor/judge.mjs";
-import { describeProcessor, judgePeer, judgeRefusals, judgeScoreSince, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { judgePeer, judgeRefusals, judgeScoreSince, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
 import { countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
 
 test("without its program a scenario says that it did not run, and fails", async () => {
-  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", lighthouse: "CAPSTAN_LIGHTHOUSE", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE", anchor: "CAPSTAN_ANCHOR" })) {
+  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", lighthouse: "CAPSTAN_LIGHTHOUSE", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE", anchor: "CAPSTAN_ANCHOR", "anchor-cost": "CAPSTAN_ANCHOR" })) {
     const { code, stdout, stderr } = await capture("scripts/devnet", ["check", name, "--binary", "absent", "--dir", "target/no-network"], { cwd: repository, env: { [variable]: "" } });
     assert.deepEqual([code, stdout], [1, ""]);
     assert.match(stderr, new RegExp(`did not run: set ${variable} `));
@@ -87,10 +88,11 @@ test("a peer has kept its score only if it was looked at before and since, and n
   assert.ok(!isKept(looks(2), [{ ...looks(3)[0], p4_invalid_message_deliveries: 1 }]));
 });
 
-test("0.30 of the Go node's processor time is the target for 1,000 validators, and no time at all does not meet it", () => {
-  const times = [[180, 600], [181, 600], [0, 600], [0, 0]];
-  assert.deepEqual(times.map(([capstan, go]) => describeProcessor(capstan, go, 1_000).split(":")[0]), ["met", "MISSED", "MISSED", "MISSED"]);
-  assert.equal(describeProcessor(1, 2, 96), "processor time, Capstan to Go: 0.500 (target at most 0.30 with 1,000 validators)");
+test("a share of another client's processor time is judged with 1,000 validators, and no time at all meets no target", () => {
+  const target = { client: "Anchor", most: 0.33 };
+  assert.deepEqual([0.33, 0.331, 0, NaN].map((share) => describeShare(share, target, 1_000).split(":")[0]), ["met", "MISSED", "MISSED", "MISSED"]);
+  assert.equal(describeShare(0.5, target, 96), "processor time, Capstan to Anchor: 0.500 (target at most 0.33 with 1,000 validators)");
+  assert.equal(meanOf(new Map([[1, [10, 20]], [2, [30, 60]], [3, [900, 900]]]), [1, 2]), 30);
 });
 
 test("a wrong block that was signed, not recorded or laid on another leader is found, and so is a false accusation", () => {

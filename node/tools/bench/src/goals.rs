@@ -114,6 +114,24 @@ pub const RELAY_GROWTH: Goal =
 pub const RELAY_BUSIEST: Goal = time("busiest slot against the median", AtMost(1.5), "", 2);
 /// `wide first-start`: the peak of the resident set, the second reading included.
 pub const FIRST_START_MEMORY: Goal = amount("memory of a first start", AtMost(700.0), " MiB", 0);
+/// `wide first-start`: until the registry is read.
+pub const FIRST_SYNC: Goal = time("first sync, Capstan to Anchor", AtMost(0.5), "", 2);
+/// `wide public`: the mean of the loud slots.
+pub const PUBLIC_PROCESSOR: Goal = time("processor time, Capstan to Anchor", AtMost(0.33), "", 2);
+/// `wide public`: the peak of the resident set in those slots.
+pub const PUBLIC_MEMORY: Goal = amount("memory, Capstan to Anchor", AtMost(0.5), "", 2);
+/// `wide public`: to all peers.
+pub const PUBLIC_SENT: Goal = amount("bytes sent, Capstan to Anchor", Below(1.0), "", 2);
+/// `wide public`: from the head event until a peer has the node's first message of a consensus.
+pub const PUBLIC_FIRST_MEDIAN: Goal = time("first message, median, Capstan to Anchor", AtMost(1.0), "", 2);
+/// `wide public`: likewise.
+pub const PUBLIC_FIRST_P99: Goal = time("first message, p99, Capstan to Anchor", AtMost(1.0), "", 2);
+/// `wide public`: until the node has its registry and shares again.
+pub const PUBLIC_RESTART: Goal = time("restart, Capstan to Anchor", AtMost(0.5), "", 2);
+/// `wide public`: those that Capstan did not submit in their slot.
+pub const PUBLIC_VOTES_MISSING: Goal = required("attestations missing, 100 committees", AtMost(0.0), "", 0);
+/// `wide public`: a message that is dropped costs little.
+pub const PUBLIC_MISSED: Goal = required("messages not relayed, 100 committees", AtMost(0.0), "", 0);
 /// `wide committees`: operator 1.
 pub const COMMITTEES_PROCESSOR: Goal =
     time("processor time against cryptography, 300 committees", AtMost(2.0), "", 2);
@@ -201,6 +219,8 @@ mod tests {
         RELAY_NOT_ACCEPTED,
         RELAY_MISSED,
         RELAY_GROWTH,
+        PUBLIC_VOTES_MISSING,
+        PUBLIC_MISSED,
         COMMITTEES_VOTES_MISSING,
         LARGE_VOTES_MISSING,
         STRANGERS_VOTES_MISSING,
@@ -246,6 +266,13 @@ mod tests {
         RELAY_MEMORY,
         RELAY_BUSIEST,
         FIRST_START_MEMORY,
+        FIRST_SYNC,
+        PUBLIC_PROCESSOR,
+        PUBLIC_MEMORY,
+        PUBLIC_SENT,
+        PUBLIC_FIRST_MEDIAN,
+        PUBLIC_FIRST_P99,
+        PUBLIC_RESTART,
         COMMITTEES_PROCESSOR,
         COMMITTEES_SYNCS,
         COMMITTEES_REQUESTS,

@@ -10,7 +10,7 @@ import { valueAt } from "../../lib/maps.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
 import { examples, inPercent, span } from "../../lib/report.mjs";
 import { slotsOf } from "../../lib/window.mjs";
-import { FORK_EPOCH, clientOf, nameOf } from "./plan.mjs";
+import { clientOf, forkEpochOf, nameOf } from "./plan.mjs";
 /** @import { SlotDuty, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
@@ -54,7 +54,7 @@ function claimPayloads({ evidence, report }, window, isOurs) {
 
 /**
  * @param {Network} net
- * @param {Window} window across the fork
+ * @param {Window} window which ends after the fork
  * @param {SlotDuty[]} seats
  */
 export async function claimDuties(net, window, seats) {
@@ -63,6 +63,6 @@ export async function claimDuties(net, window, seats) {
   claimVotes(net, window);
   claimSync(net, window);
   claimBlocks(net, window, { share: DONE_SHARE, isCounted: isOurs, claim: `${inPercent(DONE_SHARE)} of the committee's proposals are in the chain` });
-  claimPayloads(net, { from: firstSlotOf(FORK_EPOCH), to: window.to }, isOurs);
+  claimPayloads(net, { from: Math.max(window.from, firstSlotOf(forkEpochOf(net.plan))), to: window.to }, isOurs);
   for (const [role, keys] of await dueIn(net, window, seats)) claimTaken(net, window, role, [...keys]);
 }

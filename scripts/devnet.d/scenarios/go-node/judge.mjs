@@ -72,19 +72,3 @@ export function judgeRefusals({ rows, struck, leader, stranger }) {
     unearned: proposals.filter(({ slot, block }) => block?.faults?.some((fault) => !isEarned(slot, fault))).map(({ slot }) => slot),
   };
 }
-
-/** Of the Go node's processor time. RSA and BLS alone are 0.198, and the kernel 0.04. */
-const PROCESSOR_TARGET = 0.3;
-
-/**
- * Capstan's share of the Go node's processor time beside its target, which is for 1,000 validators and fails no run.
- * @param {number} capstanMillis
- * @param {number} goMillis
- * @param {number} validators
- */
-export function describeProcessor(capstanMillis, goMillis, validators) {
-  const share = capstanMillis / goMillis;
-  const figure = `processor time, Capstan to Go: ${share.toFixed(3)} (target at most ${PROCESSOR_TARGET.toFixed(2)} with 1,000 validators)`;
-  if (validators !== 1_000) return figure;
-  return `${share > 0 && share <= PROCESSOR_TARGET ? "met" : "MISSED"}: ${figure}`;
-}

@@ -22,20 +22,24 @@ pub fn folder() -> Result<PathBuf> {
 
 /// The private keys of all operators, made at the first call: they sign this load and nothing else.
 pub fn private_keys(folder: &Path) -> Result<Vec<OperatorPrivateKey>> {
-    let path = folder.join("operators.pem");
+    keys_in(&folder.join("operators.pem"), OPERATORS)
+}
+
+/// So many private keys, which are written to this file at the first call.
+pub fn keys_in(path: &Path, count: u64) -> Result<Vec<OperatorPrivateKey>> {
     let end = "-----END RSA PRIVATE KEY-----\n";
     if !path.exists() {
         let keys =
-            (0..OPERATORS).into_par_iter().map(|_| Ok(OperatorPrivateKey::generate()?.to_pem().to_string()));
-        write(&path, keys.collect::<Result<Vec<_>>>()?.concat().as_bytes())?;
+            (0..count).into_par_iter().map(|_| Ok(OperatorPrivateKey::generate()?.to_pem().to_string()));
+        write(path, keys.collect::<Result<Vec<_>>>()?.concat().as_bytes())?;
     }
-    let text = fs::read_to_string(&path)?;
+    let text = fs::read_to_string(path)?;
     let keys: Result<Vec<_>> = text
         .split_inclusive(end)
-        .map(|pem| OperatorPrivateKey::from_pem(pem).with_context(|| damaged(&path)))
+        .map(|pem| OperatorPrivateKey::from_pem(pem).with_context(|| damaged(path)))
         .collect();
     let keys = keys?;
-    ensure!(u64::try_from(keys.len())? == OPERATORS, damaged(&path));
+    ensure!(u64::try_from(keys.len())? == count, damaged(path));
     Ok(keys)
 }
 

@@ -14,10 +14,11 @@
 //! * from Boole on a committee does both for all its validators at once: one bundle of proofs, and at most
 //!   one consensus;
 //! * a validator proposes with probability 1 in all of the beacon chain; a block counts for 100 kB;
-//! * a validator's registration is signed anew every ten epochs, without consensus.
+//! * a validator's registration is signed anew every ten epochs, without consensus, until Glamsterdam.
 //!
 //! All rounds are first rounds, so there are no round changes. Proofs come at the start of the slot, as fast
-//! as operators sign; votes follow the head, and aggregates begin at two thirds of a slot of 12 s.
+//! as operators sign; votes follow the head, and aggregates begin at two thirds of a slot of 12 s, or from
+//! Glamsterdam on at its half.
 
 use std::collections::BTreeSet;
 
@@ -110,6 +111,7 @@ impl Payload {
 
 /// Sizes of the values that consensus is about, in bytes.
 const BEACON_VOTE: usize = 112;
+const BEACON_VOTE_OF_GLOAS: usize = 120;
 const AGGREGATE: usize = 730;
 const CONTRIBUTION: usize = 420;
 const BLOCK: usize = 100_000;
@@ -126,6 +128,7 @@ const HEAD: u64 = 1_500;
 const HEAD_SPREAD: u64 = 1_000;
 /// Milliseconds into the slot at which aggregates are due.
 const AGGREGATES: u64 = 8_000;
+const AGGREGATES_OF_GLOAS: u64 = 6_000;
 /// Milliseconds that a committee's messages travel at least, and by how many committees and single messages
 /// differ.
 const TRAVEL: u64 = 20;
@@ -159,8 +162,19 @@ pub(super) fn of_committee(
     rng.set_stream(u64::try_from(place)?);
     let travel = TRAVEL + rng.next_u64() % TRAVEL_SPREAD;
     let (domain, fork) = (rules.domain_at(slot), rules.fork_at(slot));
-    let mut builder =
-        Builder { rng, domain, fork, slot, committee, place, travel, now: 0, payloads: Vec::new() };
+    let has_gloas = rules.glamsterdam.has_begun(rules.epoch_of(slot));
+    let mut builder = Builder {
+        rng,
+        domain,
+        fork,
+        has_gloas,
+        slot,
+        committee,
+        place,
+        travel,
+        now: 0,
+        payloads: Vec::new(),
+    };
     let validators = committee.validators.iter();
     let attesting: Vec<_> = validators.clone().filter(|(index, _)| attests(*index, slot)).collect();
     let syncing: Vec<_> = validators.filter(|(index, _)| sync_committee.contains(index)).collect();
@@ -183,6 +197,7 @@ struct Builder<'a> {
     rng: ChaCha20Rng,
     domain: DomainType,
     fork: SsvFork,
+    has_gloas: bool,
     slot: Slot,
     committee: &'a Committee,
     place: usize,
@@ -197,7 +212,12 @@ impl Builder<'_> {
     fn votes(&mut self, signing: &[ValidatorIndex]) -> anyhow::Result<()> {
         self.now = HEAD + self.rng.next_u64() % HEAD_SPREAD;
         let id = MessageId::committee(self.domain, RunnerRole::Committee, &self.committee.id);
-        self.decide_and_sign(id, BEACON_VOTE, signing)
+        let vote = if self.has_gloas { BEACON_VOTE_OF_GLOAS } else { BEACON_VOTE };
+        self.decide_and_sign(id, vote, signing)
+    }
+
+    const fn aggregates_due(&self) -> u64 {
+        if self.has_gloas { AGGREGATES_OF_GLOAS } else { AGGREGATES }
     }
 
     fn aggregates_one_by_one(
@@ -220,7 +240,7 @@ impl Builder<'_> {
             self.now = turn * SIGNING;
             self.bundles(id, proof, &[*index])?;
             if self.one_in(many) {
-                self.now = AGGREGATES;
+                self.now = self.aggregates_due();
                 self.decide_and_sign(id, value, &[*index])?;
             }
         }
@@ -244,7 +264,7 @@ impl Builder<'_> {
         let contributing: Vec<_> =
             syncing.iter().copied().filter(|_| self.one_in(ONE_CONTRIBUTES_IN)).collect();
         let value = aggregating.len() * AGGREGATE + contributing.len() * CONTRIBUTION;
-        self.now = AGGREGATES;
+        self.now = self.aggregates_due();
         self.decide_and_sign(id, value, &[aggregating, contributing].concat())
     }
 
@@ -257,7 +277,7 @@ impl Builder<'_> {
                 self.now += STEP;
                 self.decide_and_sign(id, BLOCK, &[*index])?;
             }
-            if index.get() % REGISTRATION_SLOTS == self.slot.get() % REGISTRATION_SLOTS {
+            if !self.has_gloas && index.get() % REGISTRATION_SLOTS == self.slot.get() % REGISTRATION_SLOTS {
                 let id = MessageId::validator(self.domain, RunnerRole::ValidatorRegistration, key);
                 self.now = SIGNING;
                 self.bundles(id, PartialSignatureType::ValidatorRegistration, &[*index])?;

@@ -19,7 +19,7 @@ use super::mix::{self, Payload};
 use super::quick_key::QuickKey;
 
 /// Their operators; the ids below are left to real nodes.
-const OPERATORS: RangeInclusive<u64> = 21..=2_000;
+const OPERATORS: RangeInclusive<u64> = Strangers::LAST_OWN_OPERATOR + 1..=2_000;
 /// Committees of each [`Strangers::NETWORK`] validators.
 const COMMITTEES: usize = 800;
 /// A committee's share of the validators falls with the square of its rank plus this: the largest has 2,700,
@@ -50,6 +50,9 @@ impl Strangers {
     /// Validators of one main network. More of them are more such networks, each with committees of its own.
     pub const NETWORK: usize = 130_000;
 
+    /// The highest id that is left to real nodes.
+    pub const LAST_OWN_OPERATOR: u64 = 20;
+
     /// The same each time; fewer validators are the first of more.
     ///
     /// # Errors
@@ -78,6 +81,16 @@ impl Strangers {
             places.push(place);
         }
         Ok(Self { keys: QuickKey::many(OPERATORS.count())?, committees, places })
+    }
+
+    /// The same strangers with real keys: that of each validator is at its index.
+    #[must_use]
+    pub fn with_keys(mut self, keys: &[PublicKeyBytes]) -> Self {
+        for (index, key) in self.committees.iter_mut().flat_map(|committee| &mut committee.validators) {
+            let real = usize::try_from(index.get()).ok().and_then(|place| keys.get(place));
+            *key = real.copied().unwrap_or(*key);
+        }
+        self
     }
 
     /// All operators, with a committee or without.

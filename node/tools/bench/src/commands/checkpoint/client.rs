@@ -45,7 +45,6 @@ fn one(history: &History, kept: u64, method: &str, parameter: &Value) -> Result<
         .unwrap_or_else(|| chain.head());
     match (method, block.saturating_add(kept) <= chain.head()) {
         ("eth_call", _) => Ok(call(history, parameter)),
-        ("eth_blockNumber", _) => Ok(format!("\"{:#x}\"", chain.head())),
         ("eth_estimateGas", _) => Ok("\"0x30000\"".to_owned()),
         ("eth_getTransactionCount", _) => Ok("\"0x0\"".to_owned()),
         ("eth_getStorageAt", _) => Ok(format!("\"{}\"", Root::ZERO)),
@@ -57,21 +56,8 @@ fn one(history: &History, kept: u64, method: &str, parameter: &Value) -> Result<
             Ok(chain.header(block).replace('}', &format!(",\"receiptsRoot\":\"{root}\",{GAS}}}")))
         }
         ("eth_getBlockReceipts", _) => Ok(receipts(block, &chain.receipts(block)).to_string()),
-        ("eth_getLogs", _) if !parameter["topics"][0].is_null() => {
-            let numbers = block..=number(&parameter["toBlock"]).unwrap_or(block);
-            Ok(format!("[{}]", chain.logs_with(numbers, |topics| fits(&parameter["topics"], topics))))
-        }
         _ => client::one(chain, method, parameter),
     }
-}
-
-/// Each place of a filter has nothing, a topic, or a list of them.
-fn fits(filter: &Value, topics: &[Root]) -> bool {
-    topics.iter().enumerate().all(|(place, topic)| {
-        let is_it = |wanted: &Value| wanted.as_str().and_then(|text| text.parse().ok()) == Some(*topic);
-        let wanted = &filter[place];
-        wanted.is_null() || is_it(wanted) || wanted.as_array().is_some_and(|any| any.iter().any(is_it))
-    })
 }
 
 fn receipts(block: u64, receipts: &[Receipt]) -> Value {

@@ -5,21 +5,18 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use alloy_primitives::{U256, keccak256};
+use alloy_primitives::keccak256;
 use anyhow::{Context, Result};
 use parking_lot::{Mutex, MutexGuard};
-use types::beacon::block::body::BlindedBodyElectra;
-use types::beacon::block::contents::{BeaconBlock, SignedBeaconBlock};
-use types::beacon::block::operations::{Eth1Data, ExecutionRequests, SyncAggregate};
-use types::beacon::block::payload::ExecutionPayloadHeaderDeneb;
 use types::beacon::{AttestationData, AttestationElectra};
-use types::list::{ByteList, List};
-use types::{
-    Address, Checkpoint, Encode, Epoch, Mainnet, PublicKeyBytes, Root, SignatureBytes, Slot, TreeHash,
-};
+use types::{Checkpoint, Epoch, Mainnet, PublicKeyBytes, Root, SignatureBytes, Slot};
+
+use super::blocks;
 
 pub const SECONDS_PER_SLOT: u64 = 12;
 pub const SLOTS_PER_EPOCH: u64 = 32;
+/// Where a chain has Gloas and Glamsterdam, they begin in this epoch, before any node starts.
+pub const GLOAS_EPOCH: u64 = 990;
 /// Beacon committees in a slot, and members of each: of a million validators.
 pub const COMMITTEES: u64 = 64;
 pub const MEMBERS: u64 = 488;
@@ -56,6 +53,9 @@ pub struct BeaconChain {
     /// Unix seconds of slot 0.
     pub genesis: u64,
     pub slot_seconds: u64,
+    pub has_gloas: bool,
+    /// The cluster has no duties before this slot.
+    pub first_duties: Slot,
     pub validators: Vec<PublicKeyBytes>,
     /// The index of every validator that can be asked for: the cluster's, and those of strangers.
     pub indices: HashMap<PublicKeyBytes, u64>,
@@ -63,7 +63,7 @@ pub struct BeaconChain {
 }
 
 /// A root that follows from what it is about.
-fn root_of(kind: &str, number: u64) -> Root {
+pub fn root_of(kind: &str, number: u64) -> Root {
     keccak256([kind.as_bytes(), &number.to_be_bytes()].concat())
 }
 
@@ -74,7 +74,15 @@ pub fn checkpoint(epoch: u64) -> Checkpoint {
 impl BeaconChain {
     pub fn new(genesis: u64, validators: Vec<PublicKeyBytes>) -> Self {
         let indices = validators.iter().copied().zip(FIRST_INDEX..).collect();
-        Self { genesis, slot_seconds: SECONDS_PER_SLOT, validators, indices, memory: Mutex::default() }
+        Self {
+            genesis,
+            slot_seconds: SECONDS_PER_SLOT,
+            has_gloas: false,
+            first_duties: Slot(0),
+            validators,
+            indices,
+            memory: Mutex::default(),
+        }
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
@@ -126,10 +134,10 @@ impl BeaconChain {
         let attestations: Vec<_> = (1..=SLOTS_IN_A_BLOCK)
             .map(|age| self.attestation(Slot(slot.0.saturating_sub(age))))
             .collect::<Result<_>>()?;
-        let block = block(slot, self.head().1, attestations)?;
-        let root = block.message.tree_hash_root();
+        let make = if self.has_gloas { blocks::of_gloas } else { blocks::of_fulu };
+        let (root, ssz) = make(slot, self.head().1, attestations)?;
         let mut memory = self.memory();
-        let made = Block { root, ssz: block.as_ssz_bytes(), data: data(slot, root) };
+        let made = Block { root, ssz, data: data(slot, root) };
         memory.blocks.insert(slot, made);
         while memory.blocks.len() > KEPT {
             memory.blocks.pop_first();
@@ -183,56 +191,4 @@ fn data(slot: Slot, head: Root) -> AttestationData {
         target: checkpoint(epoch),
         ..AttestationData::default()
     }
-}
-
-fn block(
-    slot: Slot,
-    parent: Root,
-    attestations: Vec<AttestationElectra<Mainnet>>,
-) -> Result<SignedBeaconBlock<BlindedBodyElectra<Mainnet>>> {
-    let execution_payload_header = ExecutionPayloadHeaderDeneb {
-        parent_hash: Root::ZERO,
-        fee_recipient: Address::ZERO,
-        state_root: Root::ZERO,
-        receipts_root: Root::ZERO,
-        logs_bloom: Default::default(),
-        prev_randao: Root::ZERO,
-        block_number: slot.0,
-        gas_limit: 60_000_000,
-        gas_used: 30_000_000,
-        timestamp: 0,
-        extra_data: ByteList::default(),
-        base_fee_per_gas: U256::ZERO,
-        block_hash: root_of("execution", slot.0),
-        transactions_root: Root::ZERO,
-        withdrawals_root: Root::ZERO,
-        blob_gas_used: 0,
-        excess_blob_gas: 0,
-    };
-    let body = BlindedBodyElectra {
-        randao_reveal: SignatureBytes::default(),
-        eth1_data: Eth1Data::default(),
-        graffiti: Root::ZERO,
-        proposer_slashings: List::default(),
-        attester_slashings: List::default(),
-        attestations: List::new(attestations)?,
-        deposits: List::default(),
-        voluntary_exits: List::default(),
-        sync_aggregate: SyncAggregate {
-            sync_committee_bits: ssz::BitVector::new(),
-            sync_committee_signature: SignatureBytes::default(),
-        },
-        execution_payload_header,
-        bls_to_execution_changes: List::default(),
-        blob_kzg_commitments: List::default(),
-        execution_requests: ExecutionRequests::default(),
-    };
-    let message = BeaconBlock {
-        slot,
-        proposer_index: types::ValidatorIndex(slot.0 % FIRST_INDEX),
-        parent_root: parent,
-        state_root: Root::ZERO,
-        body,
-    };
-    Ok(SignedBeaconBlock { message, signature: SignatureBytes::default() })
 }

@@ -13,7 +13,7 @@ use types::{Encode, PublicKeyBytes, Root, Slot, TreeHash};
 use url::Url;
 
 use super::beacon_chain::{
-    BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SLOTS_PER_EPOCH, checkpoint, everybody,
+    BeaconChain, COMMITTEES, FIRST_INDEX, GLOAS_EPOCH, MEMBERS, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
 
 /// The part of its slot after which a block becomes the head: 1.5 s of 12 s, about as late as on the main
@@ -24,7 +24,7 @@ const HEAD: u32 = 8;
 #[derive(Default)]
 pub struct Records {
     /// When the head of a slot was announced.
-    announced: BTreeMap<Slot, Instant>,
+    pub announced: BTreeMap<Slot, Instant>,
     /// By operator and slot: how long after that the vote of each validator came.
     pub votes: BTreeMap<(usize, Slot), HashMap<u64, Duration>>,
     /// By operator: what it has asked so far.
@@ -41,6 +41,10 @@ pub struct Traffic {
     pub requests: usize,
     /// Those that bring votes.
     pub vote_requests: usize,
+    /// Aggregates that were submitted.
+    pub aggregates: usize,
+    /// Validators that were looked up by their keys.
+    pub lookups: usize,
     /// Of the bodies, both ways.
     pub bytes: usize,
 }
@@ -165,11 +169,11 @@ impl World {
 
 type Route = (&'static str, fn(&Asked<'_>) -> Answer);
 
-const ROUTES: [Route; 26] = [
+const ROUTES: [Route; 28] = [
     (mock::PATH_VERSION, |_| data(&json!({"version": "Scripted/1"}))),
     (mock::PATH_SYNCING, |asked| mock::report(asked.world.chain.head().0.0, 0, &[])),
     (mock::PATH_GENESIS, genesis),
-    (mock::PATH_SPEC, |asked| data(&json!(spec(asked.world.chain.slot_seconds)))),
+    (mock::PATH_SPEC, |asked| data(&json!(spec(&asked.world.chain)))),
     (mock::PATH_FINALITY, finality),
     (mock::PATH_VALIDATORS, validators),
     ("/eth/v1/beacon/states/head/committees", committees),
@@ -177,7 +181,9 @@ const ROUTES: [Route; 26] = [
     ("/eth/v1/beacon/states/head/pending_consolidations", |_| data(&json!([]))),
     ("/eth/v1/beacon/states/head/pending_partial_withdrawals", |_| data(&json!([]))),
     ("/eth/v1/beacon/headers/", block_header),
-    ("/eth/v1/beacon/blinded_blocks/", blinded_block),
+    ("/eth/v1/beacon/blinded_blocks/", block),
+    ("/eth/v2/beacon/blocks/", block),
+    (mock::PATH_PTC_DUTIES, nobody),
     ("/eth/v1/validator/duties/attester/", attesters),
     ("/eth/v1/validator/duties/sync/", nobody),
     ("/eth/v1/validator/duties/proposer/", nobody),
@@ -186,7 +192,7 @@ const ROUTES: [Route; 26] = [
     (mock::PATH_DATA, |asked| data(&json!(asked.world.chain.data(Slot(asked.query("slot")))))),
     ("/eth/v2/validator/aggregate_attestation", aggregate),
     (mock::PATH_ATTESTATIONS, votes),
-    ("/eth/v2/validator/aggregate_and_proofs", |_| TAKEN),
+    ("/eth/v2/validator/aggregate_and_proofs", aggregates),
     ("/eth/v1/validator/beacon_committee_subscriptions", |_| TAKEN),
     ("/eth/v1/validator/sync_committee_subscriptions", |_| TAKEN),
     ("/eth/v1/validator/prepare_beacon_proposer", |_| TAKEN),
@@ -208,22 +214,46 @@ fn genesis(asked: &Asked<'_>) -> Answer {
     }))
 }
 
-fn spec(slot_seconds: u64) -> BTreeMap<String, String> {
-    let mut spec: BTreeMap<String, String> = [
-        ("CONFIG_NAME", "scripted".to_owned()),
-        ("PRESET_BASE", "mainnet".to_owned()),
-        ("SECONDS_PER_SLOT", slot_seconds.to_string()),
-        ("SLOTS_PER_EPOCH", SLOTS_PER_EPOCH.to_string()),
-        ("DEPOSIT_CHAIN_ID", "31337".to_owned()),
-    ]
-    .map(|(key, value)| (key.to_owned(), value))
-    .into();
-    for (version, fork) in (1..).zip(["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU"]) {
-        spec.insert(format!("{fork}_FORK_EPOCH"), "0".to_owned());
+/// The chain's configuration.
+pub fn spec(chain: &BeaconChain) -> BTreeMap<String, String> {
+    let mut spec: BTreeMap<_, _> = FIXED.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+    spec.insert("SECONDS_PER_SLOT".to_owned(), chain.slot_seconds.to_string());
+    spec.insert("SLOTS_PER_EPOCH".to_owned(), SLOTS_PER_EPOCH.to_string());
+    let earlier = ["ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU"].map(|fork| (fork, 0));
+    let forks = earlier.into_iter().chain(chain.has_gloas.then_some(("GLOAS", GLOAS_EPOCH)));
+    for (version, (fork, epoch)) in (1..).zip(forks) {
+        spec.insert(format!("{fork}_FORK_EPOCH"), epoch.to_string());
         spec.insert(format!("{fork}_FORK_VERSION"), format!("0x{version:02x}000000"));
     }
     spec
 }
+
+/// Anchor 1.5 takes no configuration that lacks one of these.
+const FIXED: [(&str, &str); 23] = [
+    ("CONFIG_NAME", "scripted"),
+    ("PRESET_BASE", "mainnet"),
+    ("DEPOSIT_CHAIN_ID", "31337"),
+    ("DEPOSIT_NETWORK_ID", "31337"),
+    ("DEPOSIT_CONTRACT_ADDRESS", "0x4242424242424242424242424242424242424242"),
+    ("GENESIS_FORK_VERSION", "0x00000000"),
+    ("GENESIS_DELAY", "0"),
+    ("MIN_GENESIS_ACTIVE_VALIDATOR_COUNT", "16384"),
+    ("MIN_GENESIS_TIME", "0"),
+    ("SECONDS_PER_ETH1_BLOCK", "14"),
+    ("ETH1_FOLLOW_DISTANCE", "2048"),
+    ("MIN_VALIDATOR_WITHDRAWABILITY_DELAY", "256"),
+    ("SHARD_COMMITTEE_PERIOD", "256"),
+    ("INACTIVITY_SCORE_BIAS", "4"),
+    ("INACTIVITY_SCORE_RECOVERY_RATE", "16"),
+    ("EJECTION_BALANCE", "16000000000"),
+    ("MIN_PER_EPOCH_CHURN_LIMIT", "4"),
+    ("CHURN_LIMIT_QUOTIENT", "65536"),
+    ("PROPOSER_SCORE_BOOST", "40"),
+    ("ATTESTATION_DUE_BPS_GLOAS", "2500"),
+    ("AGGREGATE_DUE_BPS_GLOAS", "5000"),
+    ("PAYLOAD_DUE_BPS", "5000"),
+    ("PAYLOAD_ATTESTATION_DUE_BPS", "7500"),
+];
 
 fn finality(asked: &Asked<'_>) -> Answer {
     let epoch = asked.world.chain.head().0.0 / SLOTS_PER_EPOCH;
@@ -246,6 +276,7 @@ fn validators(asked: &Asked<'_>) -> Answer {
         ))
     };
     let data: Vec<String> = items(&body["ids"]).filter_map(Value::as_str).filter_map(told).collect();
+    asked.world.records().traffic.entry(asked.operator).or_default().lookups += data.len();
     Answer::Json(
         200,
         format!(r#"{{"data":[{}],"execution_optimistic":false,"finalized":false}}"#, data.join(",")),
@@ -277,12 +308,14 @@ fn block_header(asked: &Asked<'_>) -> Answer {
     found.map_or(NOT_FOUND, |(slot, _)| data(&json!({"header": {"message": {"slot": slot.to_string()}}})))
 }
 
-fn in_ssz(bytes: Vec<u8>) -> Answer {
-    Answer::SszWith(bytes, &[("eth-consensus-version", "fulu")])
+fn in_ssz(asked: &Asked<'_>, bytes: Vec<u8>) -> Answer {
+    const VERSION: &str = "eth-consensus-version";
+    let headers = if asked.world.chain.has_gloas { &[(VERSION, "gloas")] } else { &[(VERSION, "fulu")] };
+    Answer::SszWith(bytes, headers)
 }
 
-fn blinded_block(asked: &Asked<'_>) -> Answer {
-    asked.world.chain.block(asked.last()).map_or(NOT_FOUND, |(_, ssz)| in_ssz(ssz))
+fn block(asked: &Asked<'_>) -> Answer {
+    asked.world.chain.block(asked.last()).map_or(NOT_FOUND, |(_, ssz)| in_ssz(asked, ssz))
 }
 
 fn head_event(slot: Slot, root: Root) -> String {
@@ -299,7 +332,8 @@ fn attesters(asked: &Asked<'_>) -> Answer {
     let duty = |index: &Value| {
         let number = index.as_str()?.parse::<u64>().ok()?.checked_sub(FIRST_INDEX)?;
         let key = asked.world.chain.validators.get(usize::try_from(number).ok()?)?;
-        let seat = BeaconChain::seat(number, asked.last());
+        let seat = Some(BeaconChain::seat(number, asked.last()));
+        let seat = seat.filter(|seat| seat.slot >= asked.world.chain.first_duties)?;
         Some(json!({
             "pubkey": key, "validator_index": index, "slot": seat.slot.to_string(),
             "committee_index": seat.committee.to_string(), "committee_length": MEMBERS.to_string(),
@@ -336,9 +370,20 @@ fn aggregate(asked: &Asked<'_>) -> Answer {
     let committee: u64 = asked.query("committee_index");
     let is_known = asked.query::<Root>("attestation_data_root") == data.tree_hash_root();
     match everybody(data, committee..committee.saturating_add(1)) {
-        Ok(aggregate) if is_known => in_ssz(aggregate.as_ssz_bytes()),
+        // Gloas has changed only the root of an attestation, and neither of its encodings.
+        Ok(aggregate) if is_known && asked.seen.prefers_ssz() => in_ssz(asked, aggregate.as_ssz_bytes()),
+        Ok(aggregate) if is_known => {
+            let version = if asked.world.chain.has_gloas { "gloas" } else { "fulu" };
+            Answer::Json(200, json!({"version": version, "data": aggregate}).to_string())
+        }
         Ok(_) | Err(_) => NOT_FOUND,
     }
+}
+
+fn aggregates(asked: &Asked<'_>) -> Answer {
+    let count = items(&asked.body()).count();
+    asked.world.records().traffic.entry(asked.operator).or_default().aggregates += count;
+    TAKEN
 }
 
 fn votes(asked: &Asked<'_>) -> Answer {

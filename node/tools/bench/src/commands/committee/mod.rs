@@ -6,9 +6,11 @@
 //! timeouts. As on the main network, the committee's validators hardly ever propose or sit in the sync
 //! committee: here never.
 
+pub mod anchor;
 pub mod api;
 pub mod beacon_chain;
 pub mod beacon_node;
+mod blocks;
 pub mod burst;
 pub mod cluster;
 pub mod cryptography;

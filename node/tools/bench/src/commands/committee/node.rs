@@ -14,10 +14,10 @@ use test_support::Process;
 use types::SsvFork;
 use url::Url;
 
-use super::beacon_chain::SECONDS_PER_SLOT;
+use super::beacon_chain::{GLOAS_EPOCH, SECONDS_PER_SLOT};
 use crate::commands::support::capstan;
 
-const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
+pub const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
 /// Timeout of a request to a node, so that a frozen node does not hang the benchmark.
 pub const API_TIMEOUT: Duration = Duration::from_mins(1);
 /// Of the times in `/proc`: `USER_HZ`, the same on all systems that this runs on.
@@ -29,6 +29,7 @@ pub struct Site {
     pub folder: PathBuf,
     pub execution: Url,
     pub fork: SsvFork,
+    pub has_glamsterdam: bool,
     pub slot_seconds: u64,
     /// Of the nodes that are started from now on, as `nice` takes it.
     pub niceness: u8,
@@ -40,20 +41,21 @@ pub struct Site {
 
 /// The description of the network, as that of the main network but for its names.
 pub fn network_text(fork: SsvFork) -> String {
-    network_text_at(fork, SECONDS_PER_SLOT)
+    network_text_at(fork, SECONDS_PER_SLOT, None)
 }
 
-/// The same with slots of so many seconds, and rounds in proportion.
-fn network_text_at(fork: SsvFork, seconds: u64) -> String {
+/// The same with slots of so many seconds, rounds in proportion, and this epoch of Glamsterdam.
+pub fn network_text_at(fork: SsvFork, seconds: u64, glamsterdam: Option<u64>) -> String {
     let (quick, slow) = (seconds * 1_000 / 6, seconds * 10_000);
-    let forks = match fork {
+    let boole = match fork {
         SsvFork::Alan => "",
-        SsvFork::Boole => "[forks]\nboole = 1\n",
+        SsvFork::Boole => "boole = 1\n",
     };
+    let glamsterdam = glamsterdam.map(|epoch| format!("glamsterdam = {epoch}\n")).unwrap_or_default();
     format!(
         "name = \"local\"\npreset = \"mainnet\"\nchain_id = 31337\ncontract = \"{}\"\ndeploy_block = 1\nfollow_distance = 1\n\
              seconds_per_slot = {seconds}\n[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"\n[timeouts]\nquick_ms = {quick}\n\
-             slow_ms = {slow}\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n{forks}",
+             slow_ms = {slow}\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n[forks]\n{boole}{glamsterdam}",
         crate::commands::registry::chain::CONTRACT
     )
 }
@@ -71,6 +73,7 @@ impl Site {
             folder: folder.to_owned(),
             execution,
             fork: SsvFork::Alan,
+            has_glamsterdam: false,
             slot_seconds: SECONDS_PER_SLOT,
             niceness: 0,
             has_builder: true,
@@ -80,7 +83,8 @@ impl Site {
 
     /// Writes the description of the network.
     pub fn write_network(&self) -> Result<()> {
-        Ok(fs::write(self.network(), network_text_at(self.fork, self.slot_seconds))?)
+        let text = network_text_at(self.fork, self.slot_seconds, self.has_glamsterdam.then_some(GLOAS_EPOCH));
+        Ok(fs::write(self.network(), text)?)
     }
 
     fn network(&self) -> PathBuf {
@@ -89,18 +93,36 @@ impl Site {
 
     /// Runs the node that is configured in the folder of this name.
     pub fn launch(&self, name: &str) -> Result<Process> {
+        let mut command = Command::new("nice");
+        command.args(["-n", &self.niceness.to_string()]).arg(&self.program);
+        run_in(&self.folder.join(name), command.args(["run", "--config", "capstan.toml"]))
+    }
+
+    /// Makes a node's folder, with its network key, and chooses its port.
+    pub fn new_identity(&self, name: &str) -> Result<Identity> {
         let folder = self.folder.join(name);
-        let log = fs::File::create(folder.join("log"))?;
-        let process = Command::new("nice")
-            .args(["-n", &self.niceness.to_string()])
-            .arg(&self.program)
-            .args(["run", "--config", "capstan.toml"])
-            .current_dir(&folder)
-            .stdin(Stdio::null())
-            .stdout(log.try_clone()?)
-            .stderr(log)
-            .spawn()?;
-        Ok(Process(process))
+        fs::create_dir_all(&folder)?;
+        let network_key = folder.join("network.key");
+        self.ask(&["network", "key", "new", "--out", text(&network_key)?])?;
+        let port = free_port()?;
+        let shown = self.ask(&[
+            "network",
+            "key",
+            "show",
+            "--key",
+            text(&network_key)?,
+            "--network",
+            text(&self.network())?,
+            "--address",
+            &HOST.to_string(),
+            "--tcp-port",
+            &port.to_string(),
+            "--udp-port",
+            &port.to_string(),
+        ])?;
+        let record = shown["enr"].as_str().context("a node without a record")?.to_owned();
+        let peer_id = shown["peer_id"].as_str().context("a node without a peer id")?.to_owned();
+        Ok(Identity { folder, record, peer_id, port })
     }
 
     /// What a command answers.
@@ -110,6 +132,22 @@ impl Site {
         ensure!(output.status.success(), "capstan {}: {text}", arguments.join(" "));
         Ok(serde_json::from_str(&text)?)
     }
+}
+
+/// Starts a program in a folder, which gets a new file `log` with all that it prints.
+pub fn run_in(folder: &Path, command: &mut Command) -> Result<Process> {
+    let log = fs::File::create(folder.join("log"))?;
+    command.current_dir(folder).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+    Ok(Process(command.spawn()?))
+}
+
+/// How others know a node.
+pub struct Identity {
+    /// It has the file `network.key`.
+    pub folder: PathBuf,
+    record: String,
+    peer_id: String,
+    pub port: u16,
 }
 
 pub struct Node {
@@ -122,7 +160,7 @@ pub struct Node {
 }
 
 /// A port that nobody has, for both protocols.
-fn free_port() -> Result<u16> {
+pub fn free_port() -> Result<u16> {
     let taken = TcpListener::bind((HOST, 0))?.local_addr()?.port();
     UdpSocket::bind((HOST, taken))?;
     Ok(taken)
@@ -141,28 +179,10 @@ impl Node {
         beacon: &Url,
         others: &[&str],
     ) -> Result<Self> {
-        let folder = site.folder.join(name);
-        fs::create_dir_all(&folder)?;
+        let identity = site.new_identity(name)?;
+        let Identity { folder, port, .. } = &identity;
         fs::write(folder.join("operator.pem"), key.to_pem().as_bytes())?;
-        let (network, network_key) = (site.network(), folder.join("network.key"));
-        site.ask(&["network", "key", "new", "--out", text(&network_key)?])?;
-        let (port, api) = (free_port()?, free_port()?);
-        let (host, port_text) = (HOST.to_string(), port.to_string());
-        let shown = site.ask(&[
-            "network",
-            "key",
-            "show",
-            "--key",
-            text(&network_key)?,
-            "--network",
-            text(&network)?,
-            "--address",
-            &host,
-            "--tcp-port",
-            &port_text,
-            "--udp-port",
-            &port_text,
-        ])?;
+        let api = free_port()?;
         let config = format!(
             "data_dir = \"data\"\n[network]\nfile = \"../network.toml\"\n[execution]\nurls = [\"{}\"]\n[beacon]\nurls = [\"{beacon}\"]\n\
              [operator]\nkey_file = \"operator.pem\"\n[p2p]\nkey_file = \"network.key\"\nlisten = \"{HOST}\"\ntcp_port = {port}\n\
@@ -171,11 +191,13 @@ impl Node {
             site.execution, site.has_builder
         );
         fs::write(folder.join("capstan.toml"), config + &site.settings)?;
-        let process = site.launch(name)?;
-        let record = shown["enr"].as_str().context("a node without a record")?.to_owned();
-        let peer_id = shown["peer_id"].as_str().context("a node without a peer id")?.to_owned();
-        let api = format!("http://{HOST}:{api}").parse()?;
-        Ok(Self { process, api, record, peer_id, port })
+        Self::of(site.launch(name)?, identity, api)
+    }
+
+    /// A node that has been started, with its API on this port.
+    pub fn of(process: Process, identity: Identity, api: u16) -> Result<Self> {
+        let Identity { record, peer_id, port, .. } = identity;
+        Ok(Self { process, api: format!("http://{HOST}:{api}").parse()?, record, peer_id, port })
     }
 
     pub fn pid(&self) -> u32 {

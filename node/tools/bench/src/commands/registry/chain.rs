@@ -11,6 +11,7 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use test_support::execution::abi;
 use types::receipts::{self, Receipt};
+use types::rules::Deployment;
 use types::{Address, PublicKeyBytes, Root};
 
 use super::corpus::Registration;
@@ -25,8 +26,10 @@ const FOREIGN_LOGS: u64 = 300;
 const BLOCK_SECONDS: u64 = 12;
 
 pub const CONTRACT: Address = Address::repeat_byte(0xc0);
+pub const DEPLOYMENT: Deployment = Deployment { chain_id: 31_337, contract: CONTRACT };
 
 /// A log without its place: the address and the topics as they stand in the filter, and the rest as text.
+#[derive(Clone)]
 pub struct Log {
     address: Address,
     topics: Vec<Root>,
@@ -145,25 +148,15 @@ impl Chain {
         )
     }
 
-    /// The contract's logs of these blocks, separated by commas.
-    pub fn logs(&self, numbers: RangeInclusive<u64>) -> String {
+    /// The contract's logs of these blocks whose topics are wanted, separated by commas.
+    pub fn logs(&self, numbers: RangeInclusive<u64>, is_wanted: impl Fn(&[Root]) -> bool) -> String {
         let events = self.events.read();
         let numbers = *numbers.start()..=(*numbers.end()).min(self.head());
         if numbers.is_empty() {
             return String::new();
         }
-        let blocks = events.range(numbers);
-        let logs: Vec<String> =
-            blocks.flat_map(|(number, logs)| self.logs_json(*number, logs.iter())).collect();
-        logs.join(",")
-    }
-
-    /// Those of them whose topics are wanted.
-    pub fn logs_with(&self, numbers: RangeInclusive<u64>, is_wanted: impl Fn(&[Root]) -> bool) -> String {
-        let (events, head) = (self.events.read(), self.head());
         let mut found = Vec::new();
-        for (number, logs) in events.iter().filter(|(number, _)| numbers.contains(number) && **number <= head)
-        {
+        for (number, logs) in events.range(numbers) {
             if logs.iter().any(|log| is_wanted(&log.topics)) {
                 let texts = logs.iter().zip(self.logs_json(*number, logs.iter()));
                 found.extend(texts.filter(|(log, _)| is_wanted(&log.topics)).map(|(_, text)| text));

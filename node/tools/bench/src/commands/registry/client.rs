@@ -12,6 +12,7 @@ use axum::routing::post;
 use serde_json::Value;
 use test_support::execution::{self, JSON};
 use test_support::rpc::RpcError;
+use types::Root;
 use url::Url;
 
 use super::chain::{CONTRACT, Chain, number_of};
@@ -55,6 +56,7 @@ pub fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, Rpc
     };
     Ok(match method {
         "eth_chainId" => "\"0x7a69\"".to_owned(),
+        "eth_blockNumber" => format!("\"{:#x}\"", chain.head()),
         "eth_syncing" => "false".to_owned(),
         "eth_getCode" => "\"0x01\"".to_owned(),
         "eth_getBlockByNumber" | "eth_getHeaderByNumber" => {
@@ -73,8 +75,18 @@ pub fn one(chain: &Chain, method: &str, parameter: &Value) -> Result<String, Rpc
             let of_block = parameter["blockHash"].as_str().and_then(|hash| hash.parse().ok()).map(number_of);
             let bound =
                 |name: &str| of_block.or_else(|| number(&parameter[name])).unwrap_or_else(|| chain.head());
-            format!("[{}]", chain.logs(bound("fromBlock")..=bound("toBlock")))
+            let is_wanted = |topics: &[Root]| fits(&parameter["topics"], topics);
+            format!("[{}]", chain.logs(bound("fromBlock")..=bound("toBlock"), is_wanted))
         }
         _ => return Err(RpcError::new(-32601, "no such method")),
+    })
+}
+
+/// Each place of a filter has nothing, a topic, or a list of them.
+fn fits(filter: &Value, topics: &[Root]) -> bool {
+    topics.iter().enumerate().all(|(place, topic)| {
+        let is_it = |wanted: &Value| wanted.as_str().and_then(|text| text.parse().ok()) == Some(*topic);
+        let wanted = &filter[place];
+        wanted.is_null() || is_it(wanted) || wanted.as_array().is_some_and(|any| any.iter().any(is_it))
     })
 }

@@ -11,6 +11,7 @@ use crypto::rsa::OperatorPublicKey;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 use rayon::prelude::*;
+use types::rules::ShareLayout;
 use types::{Address, PublicKeyBytes, SsvFork, SubnetId};
 
 use super::own::{DRAWS, draw, topic};
@@ -74,7 +75,7 @@ impl Arrival {
                 let node = cluster.operators.get(usize::try_from(id - 1).ok()?).filter(|_| is_right);
                 Some(node.map_or(wrong_key, |key| key.public_key()))
             };
-            register_key(&guest.secret, guest.owner, nonce, &guest.members, key_of)
+            register_key(ShareLayout::Plain, &guest.secret, guest.owner, nonce, &guest.members, key_of)
         };
         // In each block one half registers, with new shares, and the other is removed.
         let turn = |block: usize| {

@@ -9,7 +9,7 @@ use bench::goal::Judged;
 use bench::goals;
 use bench::measure::number;
 
-use super::options::Options;
+use super::options::{Client, Options};
 use super::own;
 use super::past::Past;
 use super::slots::{Row, Slots, Watch};
@@ -29,18 +29,29 @@ const SIZES: [usize; 10] = [4, 4, 7, 4, 10, 4, 4, 7, 4, 13];
 /// operator 1.
 const NICENESS: u8 = 10;
 
-fn cast(committees: &[Vec<u64>], niceness: u8, warm_up: u64, out: &mut impl Write) -> Result<Cast> {
-    let (cluster, count) = (Cluster::of(committees)?, committees.iter().collect::<BTreeSet<_>>().len());
+fn cluster(committees: &[Vec<u64>], out: &mut impl Write) -> Result<Cluster> {
+    let cluster = Cluster::of(committees)?;
+    let count = committees.iter().collect::<BTreeSet<_>>().len();
+    writeln!(
+        out,
+        "{} validators in {count} committees of {} nodes",
+        committees.len(),
+        cluster.operators.len()
+    )?;
+    Ok(cluster)
+}
+
+fn cast(cluster: &Cluster, niceness: u8, warm_up: u64) -> Cast<'_> {
     let nodes = cluster.operators.len();
-    writeln!(out, "{} validators in {count} committees of {nodes} nodes", committees.len())?;
-    Ok(Cast { cluster, past: Past::default(), nodes, niceness, warm_up })
+    Cast { client: &Client::Capstan, cluster, past: Past::default(), nodes, niceness, warm_up }
 }
 
 /// Committees of four: what they cost beyond their cryptography.
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     Syncs::check()?;
     let committees = own::committees(options.validators.unwrap_or(1_000), COMMITTEES, &[4], NODES.into())?;
-    let cast = cast(&committees, 0, 5, out)?;
+    let cluster = cluster(&committees, out)?;
+    let cast = cast(&cluster, 0, 5);
     let (slots, syncs) = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
@@ -80,7 +91,8 @@ fn judge(slots: &Slots, cryptography: f64, syncs: u64) -> Vec<Judged> {
 /// Three times the validators, in committees of all sizes: every vote is made.
 pub fn run_large(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let committees = own::committees(options.validators.unwrap_or(3_000), COMMITTEES, &SIZES, NODES.into())?;
-    let cast = cast(&committees, NICENESS, 14, out)?;
+    let cluster = cluster(&committees, out)?;
+    let cast = cast(&cluster, NICENESS, 14);
     let slots = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;

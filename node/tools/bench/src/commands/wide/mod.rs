@@ -1,9 +1,9 @@
 //! `scripts/bench wide`: operator 1 as on the main network, with a large registry, many subnets and peers,
 //! and many committees.
 //!
-//! It is a process of this build, and so are the other members of its committees. The chains and all
-//! strangers are scripted and in this process. Only operator 1 is measured, by what the system knows of its
-//! process and by what reaches the beacon node and the peers.
+//! It is a process of this build, or of Anchor. The other members of its committees are of this build. The
+//! chains and all strangers are scripted and in this process. Only operator 1 is measured, by what the system
+//! knows of its process and by what reaches the beacon node and the peers.
 
 mod arrival;
 mod committees;
@@ -12,6 +12,7 @@ mod first_start;
 mod options;
 mod own;
 mod past;
+mod public;
 mod relay;
 mod sample;
 mod scale;
@@ -44,6 +45,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let result = match part {
             Part::Relay => relay::run(&options, out),
             Part::FirstStart => first_start::run(&options, out),
+            Part::Public => public::run(&options, out),
             Part::Committees => committees::run(&options, out),
             Part::Large => committees::run_large(&options, out),
             Part::Strangers => strangers::run(&options, out),

@@ -1,12 +1,15 @@
 //! The command line of `scripts/bench wide`.
 
+use std::fmt;
 use std::num::NonZero;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use types::SsvFork;
 
-const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--apart] [--slots N] [--quiet N] \
+use crate::commands::committee::anchor;
+
+const USAGE: &str = "usage: scripts/bench wide [relay | first-start | public | committees | large | strangers | scale]... [--boole] [--apart] [--slots N] [--quiet N] \
     [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] \
     [--folder FOLDER]";
 
@@ -14,6 +17,7 @@ const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees
 pub enum Part {
     Relay,
     FirstStart,
+    Public,
     Committees,
     Large,
     Strangers,
@@ -21,18 +25,39 @@ pub enum Part {
 }
 
 impl Part {
-    const ALL: [Self; 6] =
-        [Self::Relay, Self::FirstStart, Self::Committees, Self::Large, Self::Strangers, Self::Scale];
+    const ALL: [Self; 7] = [
+        Self::Relay,
+        Self::FirstStart,
+        Self::Public,
+        Self::Committees,
+        Self::Large,
+        Self::Strangers,
+        Self::Scale,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
             Self::Relay => "relay",
             Self::FirstStart => "first-start",
+            Self::Public => "public",
             Self::Committees => "committees",
             Self::Large => "large",
             Self::Strangers => "strangers",
             Self::Scale => "scale",
         }
+    }
+}
+
+/// The program that operator 1 runs.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Client {
+    Capstan,
+    Anchor(PathBuf),
+}
+
+impl fmt::Display for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if *self == Self::Capstan { "Capstan" } else { "Anchor" })
     }
 }
 
@@ -62,6 +87,8 @@ pub struct Options {
     pub peers: usize,
     /// Instead of the `capstan` of this build.
     pub program: Option<PathBuf>,
+    /// What `first-start` and `public` compare it with.
+    pub anchor: Option<Client>,
     /// Where the nodes' folders, with their logs, are made and left.
     pub folder: Option<PathBuf>,
 }
@@ -81,6 +108,10 @@ impl Options {
             subnets: SUBNETS,
             peers: PEERS,
             program: None,
+            anchor: std::env::var_os(anchor::VARIABLE)
+                .map(std::path::absolute)
+                .transpose()?
+                .map(Client::Anchor),
             folder: None,
         };
         while let Some(name) = arguments.next() {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use alloy_primitives::{hex, keccak256};
 use anyhow::{Context, Result};
 use bench::main_network::{Strangers, cache};
+use crypto::rsa::OperatorPrivateKey;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use rayon::prelude::*;
@@ -24,6 +25,10 @@ const FIRST_BLOCK: u64 = 1;
 /// Blocks over which strangers register. That is denser than on the main network, so that a reading by blocks
 /// takes more at once.
 const REGISTERING: usize = 26_000;
+/// Blocks without logs after those, in which Glamsterdam begins. A first start ends in the second stretch of
+/// them.
+const FORKING: u64 = 400;
+const STARTING: u64 = 1_000;
 /// Rows in one commit.
 const TOGETHER: usize = 10_000;
 
@@ -38,13 +43,18 @@ pub struct Past {
     pub coming: Vec<PublicKeyBytes>,
     /// The data folder that operator 1 begins with.
     pub data: Option<PathBuf>,
+    /// The chain is that of the main network after its fork. Only operator 1 is served these logs, since the
+    /// other nodes would take minutes to read them.
+    pub is_forked: bool,
 }
 
 impl Past {
-    /// With `count` signed registrations, which every node reads.
+    /// With [`own_operators`], and `count` signed registrations from before Glamsterdam.
     pub fn to_be_read(strangers: &Strangers, count: usize) -> Result<Self> {
-        let operators = strangers.operators().map(|(id, key)| operator(id.get(), &key.to_base64()));
-        let mut past = Self { logs: [(FIRST_BLOCK, operators.collect())].into(), ..Self::default() };
+        let own = (1..).zip(own_operators()?).map(|(id, key)| operator(id, &key.public_key().to_base64()));
+        let others = strangers.operators().map(|(id, key)| operator(id.get(), &key.to_base64()));
+        let logs = [(FIRST_BLOCK, own.chain(others).collect()), (last_registering()? + FORKING, Vec::new())];
+        let mut past = Self { logs: logs.into(), is_forked: true, ..Self::default() };
         let registrations = corpus::open(count)?;
         let log = |(number, registration): (usize, &Registration)| {
             let committee = strangers.committee_of(number).context("a stranger without a committee")?;
@@ -60,6 +70,12 @@ impl Past {
         Ok(past)
     }
 
+    /// What follows [`Self::to_be_read`] for a node that has read it into this data folder.
+    pub fn read_into(data: PathBuf, validators: Vec<PublicKeyBytes>) -> Result<Self> {
+        let logs = [(last_registering()? + FORKING + STARTING, Vec::new())].into();
+        Ok(Self { logs, validators, data: Some(data), is_forked: true, ..Self::default() })
+    }
+
     /// With `count` validators that operator 1 has in its registry from the start. The rows are written
     /// directly, once, and kept: to verify their registrations would take minutes, and with ten times the
     /// main network's a third of an hour.
@@ -73,19 +89,29 @@ impl Past {
         }
         Ok(Self { validators, data: Some(data), ..Self::default() })
     }
+}
 
-    /// The first block after it.
-    pub fn end(&self) -> u64 {
-        self.logs.last_key_value().map_or(FIRST_BLOCK, |(block, _)| *block) + 1
-    }
+/// The first block after these.
+pub fn end_of(logs: &BTreeMap<u64, Vec<Log>>) -> u64 {
+    logs.last_key_value().map_or(FIRST_BLOCK, |(block, _)| *block) + 1
+}
+
+fn last_registering() -> Result<u64> {
+    Ok(FIRST_BLOCK + u64::try_from(REGISTERING)?)
+}
+
+/// The operators whose ids the strangers leave to real nodes. They are kept, like the registries that have
+/// them.
+pub fn own_operators() -> Result<Vec<OperatorPrivateKey>> {
+    cache::keys_in(&cache::folder()?.join("own-operators.pem"), Strangers::LAST_OWN_OPERATOR)
 }
 
 /// Tells these strangers from those of another version of this program.
-fn fingerprint(strangers: &Strangers) -> String {
+pub fn fingerprint(strangers: &Strangers) -> String {
     let mut bytes: Vec<u8> = strangers.operators().flat_map(|(_, key)| key.fingerprint()).collect();
     for committee in strangers.committees() {
         bytes.extend(committee.id.0);
-        bytes.extend(committee.validators.iter().take(1).flat_map(|(_, key)| key.0));
+        bytes.extend(committee.validators.iter().take(1).flat_map(|(index, _)| index.get().to_le_bytes()));
         bytes.extend(committee.validators.len().to_le_bytes());
     }
     hex::encode(&keccak256(bytes)[..4])

@@ -15,8 +15,8 @@ use serde_json::Value;
 use types::Slot;
 use types::rules::NetworkRules;
 
-use super::crowd::{Crowd, Report, Setting};
-use super::options::Options;
+use super::crowd::{Crowd, Report, Script, Setting};
+use super::options::{Client, Options};
 use super::own;
 use super::past::Past;
 use super::slots::{FULL, MIB, Row, Slots, Watch};
@@ -103,7 +103,10 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let strangers = Arc::new(Strangers::new(size.strangers)?);
     let (cluster, topics) = own::on_subnets(validators, subnets, options.fork, &strangers)?;
     let past = Past::read_already(&strangers, size.strangers)?;
-    let cast = Cast { nodes: cluster.operators.len(), cluster, past, niceness: 0, warm_up: size.warm_up };
+    writeln!(out, "the strangers' rows are written into operator 1's registry, not read from the chain")?;
+    let nodes = cluster.operators.len();
+    let cast =
+        Cast { client: &Client::Capstan, nodes, cluster: &cluster, past, niceness: 0, warm_up: size.warm_up };
     let rules = Arc::new(NetworkRules::from_toml(&network_text(options.fork))?);
     let loud_slots = || (0..size.loud).map(|number| Slot(FIRST_SLOT.0 + size.quiet + number));
     // Whom the crowd speaks to is not known yet, and of no matter for what it says.
@@ -112,37 +115,19 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
-        if options.apart {
-            stage.move_peers_to_last_core()?;
-        }
-        // A new node listens for a duplicate instance of itself under another peer id, for up to three slots.
-        // Those would overfill the own committee's mesh.
-        stage.world.until(FIRST_VOTES).await?;
-        tokio::time::sleep(LOOK).await;
-        let (node, port) = (stage.node.peer_id.parse()?, stage.node.port());
-        let crowd = Crowd::connect(Setting { node, port, ..setting }).await?;
-        let mut plays = Vec::new();
-        for (slot, script) in loud_slots().zip(scripts) {
-            plays.push(crowd.play(script, stage.start_of(slot)?));
-        }
+        let crowd = gather(&stage, setting, options).await?;
+        let plays = play_all(&crowd, &scripts, &stage)?;
         let mut watch = Watch::begin(&stage, out).await?;
         let at_first = turned_away(&stage).await?;
         let quiet = watch.slots(size.quiet, out).await?;
         let when_quiet = turned_away(&stage).await?;
         writeln!(out, "the strangers speak")?;
         let loud = watch.slots(size.loud, out).await?;
-        writeln!(out)?;
-        let mut gossip = Gossip::default();
-        for play in plays {
-            let report = play.await?;
-            writeln!(out, "{report}")?;
-            gossip.add(&report);
-        }
-        ensure!(gossip.messages > 0, "the strangers said nothing");
+        let gossip = Gossip::of(plays, out).await?;
         let (in_quiet, in_loud) =
             (when_quiet.since(&at_first), turned_away(&stage).await?.since(&when_quiet));
         writeln!(out, "\nin quiet slots {in_quiet}\nin loud slots {in_loud}")?;
-        Ok(Measured { quiet, loud, gossip, not_accepted: in_loud.of_strangers(&in_quiet) })
+        anyhow::Ok(Measured { quiet, loud, gossip, not_accepted: in_loud.of_strangers(&in_quiet) })
     })?;
     measured.quiet.summarise("quiet", out)?;
     measured.loud.summarise("loud", out)?;
@@ -156,7 +141,41 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     Ok(measured)
 }
 
+/// Connects the crowd to operator 1, in the slot before the first that is measured.
+pub async fn gather(stage: &Stage, setting: Setting, options: &Options) -> Result<Crowd> {
+    if options.apart {
+        stage.move_peers_to_last_core()?;
+    }
+    // A new node listens for a duplicate instance of itself under another peer id, for up to three slots.
+    // Those would overfill the own committee's mesh.
+    stage.world.until(FIRST_VOTES).await?;
+    tokio::time::sleep(LOOK).await;
+    Crowd::connect(Setting { node: stage.node.peer_id.parse()?, port: stage.node.port(), ..setting }).await
+}
+
+/// Cues each script for its slot.
+pub fn play_all(
+    crowd: &Crowd,
+    scripts: &[Arc<Script>],
+    stage: &Stage,
+) -> Result<Vec<impl Future<Output = Result<Report>> + use<>>> {
+    scripts.iter().map(|script| Ok(crowd.play(script, stage.start_of(script.slot)?))).collect()
+}
+
 impl Gossip {
+    /// Waits for the end of these slots, and prints a line for each.
+    pub async fn of(plays: Vec<impl Future<Output = Result<Report>>>, out: &mut impl Write) -> Result<Self> {
+        writeln!(out)?;
+        let mut gossip = Self::default();
+        for play in plays {
+            let report = play.await?;
+            writeln!(out, "{report}")?;
+            gossip.add(&report);
+        }
+        ensure!(gossip.messages > 0, "the strangers said nothing");
+        Ok(gossip)
+    }
+
     fn add(&mut self, report: &Report) {
         self.messages += report.messages;
         self.signatures += report.signatures;

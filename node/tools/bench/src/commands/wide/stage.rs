@@ -1,5 +1,6 @@
 //! Operator 1 and the other members of its committees, at work in a scripted world.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::Command;
@@ -11,13 +12,14 @@ use serde_json::Value;
 use tempfile::TempDir;
 use types::Slot;
 
-use super::options::Options;
+use super::options::{Client, Options};
 use super::past::{self, Past};
+use crate::commands::committee::anchor::{Anchor, Clients};
 use crate::commands::committee::beacon_chain::{BeaconChain, SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
 use crate::commands::committee::beacon_node::World;
 use crate::commands::committee::cluster::Cluster;
 use crate::commands::committee::node::{Node, Site};
-use crate::commands::registry::chain::{Chain, Shape};
+use crate::commands::registry::chain::{Chain, Log, Shape};
 use crate::commands::registry::client::{self, Pace};
 use crate::commands::support::unix_seconds;
 
@@ -30,12 +32,15 @@ pub const FIRST_SLOT: Slot = Slot(FIRST_VOTES.0 + 1);
 const IN_A_BLOCK: usize = 100;
 /// Execution blocks after the last of them: a new validator waits for two epochs.
 const SINCE: u64 = 5 * SLOTS_PER_EPOCH;
+const OWN_FOLDER: &str = "operator-1";
 /// Between two looks at a node's status.
 pub const LOOK: Duration = Duration::from_millis(500);
 
 /// Who runs.
-pub struct Cast {
-    pub cluster: Cluster,
+pub struct Cast<'a> {
+    /// Of operator 1.
+    pub client: &'a Client,
+    pub cluster: &'a Cluster,
     pub past: Past,
     /// The first so many operators of the cluster have a node.
     pub nodes: usize,
@@ -58,21 +63,27 @@ pub struct Stage {
     pub started: Instant,
     /// Validators that operator 1 must know at least.
     registered: usize,
-    log: PathBuf,
+    site: Site,
+    anchor: Option<Anchor>,
     _folder: TempDir,
 }
 
 impl Stage {
     /// Starts the world and the nodes.
-    pub async fn start(cast: Cast, options: &Options, out: &mut impl Write) -> Result<Self> {
+    pub async fn start(cast: Cast<'_>, options: &Options, out: &mut impl Write) -> Result<Self> {
         Self::start_at(SECONDS_PER_SLOT, cast, options, out).await
     }
 
     /// The same with slots, and execution blocks, of so many seconds.
-    pub async fn start_at(seconds: u64, cast: Cast, options: &Options, out: &mut impl Write) -> Result<Self> {
+    pub async fn start_at(
+        seconds: u64,
+        cast: Cast<'_>,
+        options: &Options,
+        out: &mut impl Write,
+    ) -> Result<Self> {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let Cast { cluster, mut past, nodes, niceness, warm_up } = cast;
+        let Cast { client, cluster, mut past, nodes, niceness, warm_up } = cast;
         let warm_up = options.warm_up.unwrap_or(warm_up);
         ensure!(warm_up <= SLOTS_PER_EPOCH, "the warm-up cannot be longer than an epoch");
         let parent = options.folder.clone().unwrap_or_else(std::env::temp_dir);
@@ -81,56 +92,117 @@ impl Stage {
             .prefix("wide-")
             .disable_cleanup(options.folder.is_some())
             .tempdir_in(parent)?;
-        let own_folder = folder.path().join("operator-1");
+        let own_folder = folder.path().join(OWN_FOLDER);
         if let Some(data) = &past.data {
             past::copy(data, &own_folder.join("data"))?;
-            writeln!(
-                out,
-                "the strangers' rows are written into operator 1's registry, not read from the chain"
-            )?;
         }
-        let first = past.end();
-        for (place, log) in cluster.logs.into_iter().enumerate() {
-            past.logs.entry(first + u64::try_from(place / IN_A_BLOCK)?).or_default().push(log);
-        }
-        let (watched, coming) = (u64::try_from(cluster.validators.len())?, past.coming.len());
-        let mut beacon = BeaconChain::new(0, [cluster.validators, std::mem::take(&mut past.coming)].concat());
+        let watched = u64::try_from(cluster.validators.len())?;
+        let mut beacon = BeaconChain::new(0, [cluster.validators.as_slice(), &past.coming].concat());
         beacon.slot_seconds = seconds;
+        if past.is_forked {
+            beacon.has_gloas = true;
+            // Anchor would work on them in vain, while the other nodes sit out their first epoch.
+            beacon.first_duties = FIRST_VOTES;
+        }
         beacon.indices.extend(past.validators.iter().copied().zip(0..));
-        let (registered, now) = (beacon.indices.len() - coming, unix_seconds()?);
+        let registered = beacon.indices.len() - past.coming.len();
+        let now = unix_seconds()?;
         beacon.genesis = now - (FIRST_VOTES.0 - warm_up) * seconds;
         beacon.propose(Slot(FIRST_VOTES.0 - warm_up - 1))?;
         let world = World::new(beacon);
         tokio::spawn(Arc::clone(&world).produce_blocks());
-        let shape = Shape { first: 1, head: past.end() + SINCE, full: 0, grows: true };
-        let execution = Arc::new(Chain::of(shape, past.logs, now).with_block_seconds(seconds));
+        let known_operators = if past.is_forked { cluster.operators.len() } else { 0 };
+        let execution = chain(std::mem::take(&mut past.logs), &cluster.logs[known_operators..], now, seconds);
         let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
 
-        let mut site = Site { fork: options.fork, slot_seconds: seconds, ..Site::new(folder.path(), url)? };
+        let mut site = Site::new(folder.path(), url)?;
+        site.fork = options.fork;
+        site.has_glamsterdam = past.is_forked;
+        site.slot_seconds = seconds;
         site.program = options.program.clone().unwrap_or(site.program);
         site.write_network()?;
-        let (started, mut all) = (Instant::now(), Vec::<Node>::new());
-        for (place, key) in cluster.operators.iter().take(nodes).enumerate() {
-            let beacon = world.serve(place).await?;
-            let known: Vec<&str> = all.iter().map(|node| node.record.as_str()).collect();
-            all.push(Node::start(&site, &format!("operator-{}", place + 1), key, &beacon, &known)?);
-            site.niceness = niceness;
+        let (own_key, other_keys) = cluster.operators[..nodes].split_first().context("no node")?;
+        let beacon = world.serve(0).await?;
+        let started = Instant::now();
+        let (anchor, node) = match client {
+            Client::Capstan => (None, Node::start(&site, OWN_FOLDER, own_key, &beacon, &[])?),
+            Client::Anchor(program) => {
+                let execution = Arc::clone(&execution);
+                let clients = Clients { beacon: &beacon, beacon_chain: &world.chain, execution };
+                let (anchor, node) = Anchor::start(program, &site, OWN_FOLDER, own_key, clients).await?;
+                (Some(anchor), node)
+            }
+        };
+        site.niceness = niceness;
+        if past.is_forked {
+            let own_logs = chain(BTreeMap::new(), &cluster.logs, now, seconds);
+            site.execution = client::serve(own_logs, Pace::default()).await?;
         }
-        let mut all = all.into_iter();
-        let (node, others) = (all.next().context("no node")?, all.collect());
-        let log = own_folder.join("log");
-        let (program, pid) = (site.program.display(), node.pid());
-        writeln!(out, "operator 1 is process {pid} of {program}, and logs to {}", log.display())?;
-        Ok(Self { world, execution, watched, node, others, started, registered, log, _folder: folder })
+        let mut others = Vec::<Node>::new();
+        for (place, key) in (1..).zip(other_keys) {
+            let beacon = world.serve(place).await?;
+            let known: Vec<&str> =
+                [&node].into_iter().chain(&others).map(|one| one.record.as_str()).collect();
+            others.push(Node::start(&site, &format!("operator-{}", place + 1), key, &beacon, &known)?);
+        }
+        site.niceness = 0;
+        writeln!(
+            out,
+            "operator 1 is {client}, process {}, and logs in {}",
+            node.pid(),
+            own_folder.display()
+        )?;
+        Ok(Self {
+            world,
+            execution,
+            watched,
+            node,
+            others,
+            started,
+            registered,
+            site,
+            anchor,
+            _folder: folder,
+        })
+    }
+
+    /// Operator 1's data directory.
+    pub fn data(&self) -> PathBuf {
+        self.site.folder.join(OWN_FOLDER).join("data")
+    }
+
+    fn ensure_it_runs(&self) -> Result<()> {
+        if self.node.has_ended() {
+            let log = std::fs::read_to_string(self.site.folder.join(OWN_FOLDER).join("log"))?;
+            bail!("operator 1 has ended: {}", log.lines().last().unwrap_or_default());
+        }
+        Ok(())
     }
 
     /// Operator 1's status; `None` while it does not answer.
     pub async fn status(&self) -> Result<Option<Value>> {
-        if self.node.has_ended() {
-            let log = std::fs::read_to_string(&self.log)?;
-            bail!("operator 1 has ended: {}", log.lines().last().unwrap_or_default());
-        }
+        self.ensure_it_runs()?;
         Ok(self.node.get("/v1/status").await.ok())
+    }
+
+    /// Whether operator 1 says that it has read the whole registry, and can begin its duties.
+    pub async fn has_synced(&self) -> Result<bool> {
+        self.ensure_it_runs()?;
+        match &self.anchor {
+            Some(anchor) => anchor.has_synced(),
+            None => {
+                Ok(self.status().await?.is_some_and(|status| self.knows_all(&status) && has_started(&status)))
+            }
+        }
+    }
+
+    /// Stops operator 1, and starts it again.
+    pub fn restart(&mut self) -> Result<()> {
+        self.node.stop("-TERM")?;
+        self.started = Instant::now();
+        self.node.process =
+            self.anchor.as_ref().map_or_else(|| self.site.launch(OWN_FOLDER), Anchor::launch)?;
+        Ok(())
     }
 
     /// Fails if another node has exited: operator 1 would have less to do than the yardstick counts.
@@ -158,7 +230,7 @@ impl Stage {
     }
 
     /// Whether every registration is in the registry of which this is the status.
-    pub fn knows_all(&self, status: &Value) -> bool {
+    fn knows_all(&self, status: &Value) -> bool {
         reaches(&status["validators"]["known"], self.registered)
     }
 
@@ -169,7 +241,9 @@ impl Stage {
         loop {
             let status = self.status().await?.unwrap_or_default();
             let peers = &status["peers"]["connected"];
-            if is_ready(&status) && self.knows_all(&status) && reaches(peers, self.others.len()) {
+            // Anchor tells only the first. If it lacks peers, attestations are missing.
+            let is_connected = is_ready(&status) && reaches(peers, self.others.len());
+            if self.has_synced().await? && (self.anchor.is_some() || is_connected) {
                 break;
             }
             self.wait_for(1, &status).await?;
@@ -210,16 +284,28 @@ impl Stage {
     }
 }
 
+/// An execution chain on which `own` logs follow the `earlier` ones. `now` are the Unix seconds of its head.
+fn chain(mut earlier: BTreeMap<u64, Vec<Log>>, own: &[Log], now: u64, block_seconds: u64) -> Arc<Chain> {
+    let first = past::end_of(&earlier);
+    earlier.extend((first..).zip(own.chunks(IN_A_BLOCK).map(<[Log]>::to_vec)));
+    let shape = Shape { first: 1, head: past::end_of(&earlier) + SINCE, full: 0, grows: true };
+    Arc::new(Chain::of(shape, earlier, now).with_block_seconds(block_seconds))
+}
+
+/// Whether a node has its clients, its registry and its shares.
+fn has_started(status: &Value) -> bool {
+    use health::Code::{Connecting, Preparing, RegistrySyncing, Starting};
+    let is_of_a_start = |code: &Value| {
+        [Connecting, Starting, RegistrySyncing, Preparing].iter().any(|one| code == one.name())
+    };
+    status["not_ready_codes"].as_array().is_some_and(|codes| !codes.iter().any(is_of_a_start))
+}
+
 /// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else
 /// may be in its way.
 fn is_ready(status: &Value) -> bool {
-    if let Some(codes) = status["not_ready_codes"].as_array() {
-        return codes.iter().all(|code| code == health::Code::SittingOut.name());
-    }
-    // The baseline of `relay` reports its reasons only as sentences.
-    let sits_out =
-        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were reactivated"));
-    status["not_ready_because"].as_array().is_some_and(|reasons| reasons.iter().all(sits_out))
+    let sits_out = |code: &Value| code == health::Code::SittingOut.name();
+    status["not_ready_codes"].as_array().is_some_and(|codes| codes.iter().all(sits_out))
 }
 
 fn reaches(count: &Value, least: usize) -> bool {
@@ -233,12 +319,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_may_only_sit_out_whether_or_not_it_reports_codes() {
-        let sits_out = "the shares were reactivated and attest from the next epoch";
-        assert!(is_ready(&json!({"not_ready_codes": ["sitting_out"]})));
-        assert!(is_ready(&json!({"not_ready_because": [sits_out]})));
-        assert!(!is_ready(&json!({"not_ready_codes": ["disk_full"], "not_ready_because": [sits_out]})));
-        assert!(!is_ready(&json!({"not_ready_because": [sits_out, "no peers"]})));
-        assert!(!is_ready(&Value::Null));
+    fn a_node_that_only_sits_out_is_ready_and_one_without_peers_has_started() {
+        let judged = |codes: &[&str]| {
+            let status = json!({ "not_ready_codes": codes });
+            (has_started(&status), is_ready(&status))
+        };
+        assert_eq!(judged(&["sitting_out"]), (true, true));
+        assert_eq!(judged(&["sitting_out", "no_peers"]), (true, false));
+        assert_eq!(judged(&["preparing"]), (false, false));
+        assert!(!has_started(&Value::Null) && !is_ready(&Value::Null));
     }
 }

@@ -12,7 +12,7 @@ use bench::goals;
 use types::Slot;
 
 use super::arrival::{Arrival, COMMITTEES, OLD, ONE_A_SLOT};
-use super::options::Options;
+use super::options::{Client, Options};
 use super::past::Past;
 use super::slots::{Slots, Watch};
 use super::stage::{Cast, FIRST_SLOT, FIRST_VOTES, Stage};
@@ -55,7 +55,9 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
         "{validators} validators; {COMMITTEES} committees of strangers on {subnets} subnets; slots of {seconds} s"
     )?;
     let past = Past { coming, ..Past::default() };
-    let cast = Cast { nodes: cluster.operators.len(), cluster, past, niceness: 0, warm_up: WARM_UP };
+    let nodes = cluster.operators.len();
+    let cast =
+        Cast { client: &Client::Capstan, nodes, cluster: &cluster, past, niceness: 0, warm_up: WARM_UP };
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start_at(seconds, cast, options, out).await?;
         stage.ready(out).await?;

@@ -1,5 +1,4 @@
-//! A peer's connection to the node: TCP, noise and yamux from libp2p, and the choice of a stream's protocol
-//! by hand.
+//! A peer's connection to the node: noise and yamux from libp2p, and the choice of a protocol by hand.
 
 use std::io;
 use std::pin::Pin;
@@ -8,36 +7,41 @@ use std::task::{Context, Poll, ready};
 use anyhow::{Result, ensure};
 use futures::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use libp2p::core::muxing::{StreamMuxerBox, SubstreamBox};
-use libp2p::core::transport::{DialOpts, PortUse};
-use libp2p::core::upgrade::Version;
-use libp2p::core::{Endpoint, Transport};
+use libp2p::core::upgrade::OutboundConnectionUpgrade;
 use libp2p::identity::Keypair;
-use libp2p::tcp::tokio::TcpStream;
-use libp2p::{PeerId, noise, tcp, yamux};
+use libp2p::{PeerId, noise, yamux};
+use tokio::net::{TcpSocket, TcpStream};
+use tokio_util::compat::{Compat, TokioAsyncReadCompatExt};
 
 use super::wire;
+use crate::commands::committee::node::HOST;
 
+const NOISE: &str = "/noise";
+const YAMUX: &str = "/yamux/1.0.0";
 const MULTISTREAM: &str = "/multistream/1.0.0";
 /// Bytes that wait for one write at most, but for the last frame.
 const GATHERED: usize = 64 * 1024;
 
-/// Connects to the node on this machine.
-pub async fn dial(key: &Keypair, node: PeerId, port: u16) -> Result<StreamMuxerBox> {
-    let mut transport = tcp::tokio::Transport::new(tcp::Config::new().nodelay(true))
-        .map(|socket, _| Gathering { socket, waiting: Vec::new() })
-        .upgrade(Version::V1)
-        .authenticate(noise::Config::new(key)?)
-        .multiplex(yamux::Config::default())
-        .boxed();
-    let options = DialOpts { role: Endpoint::Dialer, port_use: PortUse::New };
-    let (there, muxer) = transport.dial(format!("/ip4/127.0.0.1/tcp/{port}").parse()?, options)?.await?;
+/// Connects to the node on this machine. Each peer comes from a loopback address of its own, since Anchor 1.5
+/// distrusts more than ten on one.
+pub async fn dial(key: &Keypair, peer: usize, node: PeerId, port: u16) -> Result<StreamMuxerBox> {
+    let [high, low] = u16::try_from(peer + 1)?.to_be_bytes();
+    let socket = TcpSocket::new_v4()?;
+    socket.bind(([127, high, low, 1], 0).into())?;
+    socket.set_nodelay(true)?;
+    let socket = socket.connect((HOST, port).into()).await?.compat();
+    let mut socket = Gathering { socket, waiting: Vec::new() };
+    propose(&mut socket, NOISE).await?;
+    let (there, mut encrypted) = noise::Config::new(key)?.upgrade_outbound(socket, NOISE).await?;
     ensure!(there == node, "port {port} is of {there}, not of the node");
-    Ok(muxer)
+    propose(&mut encrypted, YAMUX).await?;
+    Ok(StreamMuxerBox::new(yamux::Config::default().upgrade_outbound(encrypted, YAMUX).await?))
 }
 
 /// Makes a stream of ours one of this protocol.
-pub async fn propose(stream: &mut SubstreamBox, protocol: &str) -> Result<()> {
+pub async fn propose(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), protocol: &str) -> Result<()> {
     stream.write_all(&[line(MULTISTREAM), line(protocol)].concat()).await?;
+    stream.flush().await?;
     for expected in [MULTISTREAM, protocol] {
         ensure!(read_line(stream).await? == expected, "the node does not speak {expected}");
     }
@@ -61,7 +65,7 @@ fn line(text: &str) -> Vec<u8> {
 }
 
 /// No protocol's name is so long that its length takes two bytes.
-async fn read_line(stream: &mut SubstreamBox) -> Result<String> {
+async fn read_line(stream: &mut (impl AsyncRead + Unpin)) -> Result<String> {
     let mut length = [0];
     stream.read_exact(&mut length).await?;
     let mut text = vec![0; length[0].into()];
@@ -74,7 +78,7 @@ async fn read_line(stream: &mut SubstreamBox) -> Result<String> {
 /// Frames that are ready together so share a system call, which would otherwise be most of a peer's work. The
 /// node gets the same bytes: a frame of yamux in a frame of noise for each RPC, as from ssv 2.5.
 struct Gathering {
-    socket: TcpStream,
+    socket: Compat<TcpStream>,
     waiting: Vec<u8>,
 }
 

@@ -122,11 +122,16 @@ impl Crowd {
     /// order of the calls.
     pub fn play(
         &self,
-        script: Script,
+        script: &Arc<Script>,
         start: Instant,
     ) -> impl Future<Output = Result<Report>> + Send + use<> {
-        let finished = self.cue(&Arc::new(script), start);
+        let finished = self.cue(script, start);
         async move { Ok(finished?.await.context("the crowd has gone")??.report()) }
+    }
+
+    /// When a peer first heard operator 1 in each consensus on attestations, with the slot of that.
+    pub fn first_messages(&self) -> Vec<(Slot, Instant)> {
+        self.shared.tally().first_messages.iter().map(|((slot, _), heard)| (*slot, *heard)).collect()
     }
 
     fn cue(&self, script: &Arc<Script>, start: Instant) -> Result<JoinHandle<Result<Play>>> {
@@ -206,7 +211,7 @@ mod tests {
         let script = crowd.setting.prepare(FIRST_SLOT, 1).unwrap();
 
         // A slot that is over: all is due at once.
-        let report = crowd.play(script, Instant::now() - Duration::from_secs(12)).await.unwrap();
+        let report = crowd.play(&script, Instant::now() - Duration::from_secs(12)).await.unwrap();
         assert!(report.messages > 100, "{report}");
         assert_eq!((report.missed, report.seats_in_mesh), (0, 80), "{report}");
         assert_eq!(report.copies_brought + report.copies_spared, 4 * report.messages);

@@ -39,7 +39,7 @@ impl Peer {
     /// Runs until it fails or the cues end. `seated` hears when it has grafted all its topics.
     pub async fn run(self, seated: oneshot::Sender<()>, mut cues: mpsc::Receiver<Cue>) -> Result<()> {
         let key = Keypair::generate_secp256k1();
-        let mut muxer = line::dial(&key, self.setting.node, self.setting.port).await?;
+        let mut muxer = line::dial(&key, self.number, self.setting.node, self.setting.port).await?;
         let handshake = poll_fn(|context| muxer.poll_outbound_unpin(context)).await?;
         let mut gossip = poll_fn(|context| muxer.poll_outbound_unpin(context)).await?;
         self.shared.spawn(self.number, self.clone().accept(muxer));

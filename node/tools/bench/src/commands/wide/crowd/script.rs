@@ -60,7 +60,7 @@ pub struct Message {
 
 /// The gossip of one slot.
 pub struct Script {
-    pub(super) slot: Slot,
+    pub slot: Slot,
     /// The sequence number of each is [`sequence`] of its place.
     pub(super) messages: Vec<Message>,
     /// For each peer: how far into the slot it brings the message of which place, in that order.
@@ -78,7 +78,7 @@ pub const fn of_sequence(sequence: u64) -> (Slot, usize) {
 
 impl Setting {
     /// Signs `times` the main network's gossip of a slot. Blocks, and takes all cores.
-    pub fn prepare(&self, slot: Slot, times: usize) -> Result<Script> {
+    pub fn prepare(&self, slot: Slot, times: usize) -> Result<Arc<Script>> {
         let said = self.strangers.say(&self.rules, &self.topics, (slot, times))?;
         let (topics, names): (Vec<_>, _) = (self.topics.iter().copied().collect(), self.topic_names());
         let mut rng = ChaCha20Rng::seed_from_u64(slot.get());
@@ -106,7 +106,7 @@ impl Setting {
             });
         }
         script.copies.iter_mut().for_each(|copies| copies.sort_unstable());
-        Ok(script)
+        Ok(Arc::new(script))
     }
 
     /// The names of the topics on the wire, each at its place.

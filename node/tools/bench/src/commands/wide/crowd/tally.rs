@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use types::Slot;
+use types::{Decode, MessageId, MsgType, OperatorId, QbftMessage, RunnerRole, SignedSsvMessage, Slot};
 
 use super::report::{Delays, Report};
 use super::script::{SEATS, Script, Seats, of_sequence, seat_of};
@@ -74,6 +74,8 @@ pub struct Tally {
     plays: BTreeMap<Slot, Play>,
     /// The messages that the node may say IDONTWANT of.
     by_id: HashMap<Vec<u8>, (Slot, usize)>,
+    /// When a peer first heard operator 1 in each consensus on attestations.
+    pub first_messages: HashMap<(Slot, MessageId), Instant>,
     /// Why a peer has stopped.
     pub failure: Option<String>,
 }
@@ -83,7 +85,15 @@ impl Tally {
         let places =
             topics.iter().enumerate().map(|(place, name)| (name.clone().into_bytes(), place)).collect();
         let tables = vec![Table::default(); topics.len()];
-        Self { peers, places, tables, plays: BTreeMap::new(), by_id: HashMap::new(), failure: None }
+        Self {
+            peers,
+            places,
+            tables,
+            plays: BTreeMap::new(),
+            by_id: HashMap::new(),
+            first_messages: HashMap::new(),
+            failure: None,
+        }
     }
 
     /// Counts a peer as in the mesh of its topics, if the node has told it that it is on all of them: it
@@ -131,8 +141,7 @@ impl Tally {
         true
     }
 
-    /// Notes what the node said to a peer. What is about other messages or topics than the crowd's is passed
-    /// over.
+    /// Notes what the node said to a peer. What is about other topics than the crowd's is passed over.
     pub fn hear(&mut self, peer: usize, heard: &Heard<'_>, now: Instant) -> Option<()> {
         let peers = self.peers;
         match *heard {
@@ -158,7 +167,10 @@ impl Tally {
             }
             Heard::Message { data, sequence, bytes } => {
                 let (slot, place) = of_sequence(sequence);
-                let play = self.plays.get_mut(&slot)?;
+                let Some(play) = self.plays.get_mut(&slot) else {
+                    self.first_messages.entry(own_consensus(data)?).or_insert(now);
+                    return Some(());
+                };
                 let message = play.script.messages.get(place).filter(|message| message.data == data)?;
                 let progress = &mut play.progress[place];
                 let delays = if message.is_selection_proof { &mut play.proofs } else { &mut play.others };
@@ -190,6 +202,17 @@ impl Tally {
         }
         Some(play)
     }
+}
+
+/// The consensus on attestations that a message belongs to, if operator 1 has signed it.
+fn own_consensus(data: &[u8]) -> Option<(Slot, MessageId)> {
+    let signed = SignedSsvMessage::from_ssz_bytes(data).ok()?;
+    let message = &signed.ssv_message;
+    let is_own = signed.operator_ids.contains(&OperatorId(1))
+        && message.msg_type == MsgType::Consensus
+        && message.msg_id.role() == RunnerRole::Committee;
+    let consensus = is_own.then(|| QbftMessage::from_ssz_bytes(&message.data))?.ok()?;
+    Some((consensus.height, message.msg_id))
 }
 
 #[cfg(test)]
