@@ -94,7 +94,7 @@ export class Tour {
     const owner = `--owner ${this.net.state.accounts[OWNER]}`;
     await this.#type(`capstan operators ${CONFIG}`);
     await this.#type(`capstan operators --network ${layout.networkFile} --execution-url ${layout.executionUrl} --beacon-url ${layout.beaconUrl} --running`);
-    await this.#type(`capstan cluster check ${CONFIG} --operators 1,2,3,4 ${owner} --validators 2`);
+    await this.#type(`capstan cluster check ${CONFIG} --operators 1,2,3,4 ${owner} --validators 2 --effective-balance 32`);
     await this.#type(`capstan validator split ${CONFIG} ${owner} --operators 1,2,3,4 --keystore keystores --password-file password --out keyshares.json`);
     await this.#type(`capstan validator register ${CONFIG} --keyshares keyshares.json --days 365 --safe-batch batch.json`);
     await this.#type(`capstan validator register ${SENDING} --keyshares keyshares.json --days 365`);
