@@ -204,7 +204,7 @@ export class StandIn {
     if (method === "POST" && SUBMISSIONS.test(path) && this.#strike("swallows")) return { status: 200, json: {} };
     if (method === "POST" && /_and_proofs$|\/beacon\/(blinded_)?blocks/.test(path) && this.#strike("publishing-refused")) return refusal(400, "bad request");
     // A block that another operator has published counts as done.
-    if (/\/beacon\/(blinded_)?blocks\/0x/.test(path) && this.#strike("publishing-refused")) return refusal(404, "unknown block");
+    if (/\/beacon\/((blinded_)?blocks|headers)\/0x/.test(path) && this.#strike("publishing-refused")) return refusal(404, "unknown block");
     const unknown = path === "/eth/v1/config/spec" ? this.#strike("unknown-fork") : undefined;
     if (unknown) return answerOf({ ...(await this.#ask(path)), UNHEARD_FORK_EPOCH: String(unknown.amount), UNHEARD_FORK_VERSION: "0x7f000001" });
     const behind = path.startsWith(VOTE_DATA) ? this.#strike("old-source") : undefined;
