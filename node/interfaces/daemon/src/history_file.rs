@@ -3,15 +3,13 @@
 //! Only the highest epochs and slot of each entry count, so only these are kept: the history of years takes
 //! no more memory than a minimal one.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{BufReader, Cursor, Read};
-use std::marker::PhantomData;
 use std::path::Path;
 
 use common::{parse_errors, text};
 use serde::Deserialize;
-use serde::de::{self, Deserializer, IgnoredAny, SeqAccess, Visitor};
+use serde::de::{self, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_utils::quoted_u64::MaybeQuoted;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 use vault::interchange::{Entry, Interchange, Metadata, SignedAttestation, SignedBlock};
@@ -92,9 +90,9 @@ struct Head {
 #[derive(Deserialize)]
 struct Signed {
     pubkey: PublicKeyBytes,
-    #[serde(deserialize_with = "highest::<_, Block, _>")]
+    #[serde(deserialize_with = "highest_slot")]
     signed_blocks: Option<[u64; 1]>,
-    #[serde(deserialize_with = "highest::<_, Vote, _>")]
+    #[serde(deserialize_with = "highest_epochs")]
     signed_attestations: Option<[u64; 2]>,
 }
 
@@ -114,57 +112,36 @@ impl From<Signed> for Entry {
     }
 }
 
-/// An item's other JSON fields. The signing root is unused, so it may be anything.
-type OtherFields = BTreeMap<String, IgnoredAny>;
-
-#[derive(Deserialize)]
-struct Block {
-    slot: Option<MaybeQuoted<u64>>,
-    #[serde(flatten)]
-    others: OtherFields,
+/// The fields of a signed block or attestation.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(field_identifier, rename_all = "snake_case")]
+enum Field {
+    Slot,
+    SourceEpoch,
+    TargetEpoch,
+    /// The signing root is unused, so it may be anything.
+    #[serde(other)]
+    Other,
 }
 
-#[derive(Deserialize)]
-struct Vote {
-    source_epoch: Option<MaybeQuoted<u64>>,
-    target_epoch: Option<MaybeQuoted<u64>>,
-    #[serde(flatten)]
-    others: OtherFields,
+/// The numbers that an item must have, with their names.
+type Wanted<const N: usize> = [(Field, &'static str); N];
+
+fn highest_slot<'de, D: Deserializer<'de>>(from: D) -> Result<Option<[u64; 1]>, D::Error> {
+    from.deserialize_any(Highest([(Field::Slot, "slot")]))
 }
 
-/// A signed item with `N` slot or epoch fields.
-trait SignedItem<const N: usize> {
-    const NAMES: [&'static str; N];
-
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; N], OtherFields);
+fn highest_epochs<'de, D: Deserializer<'de>>(from: D) -> Result<Option<[u64; 2]>, D::Error> {
+    from.deserialize_any(Highest([
+        (Field::SourceEpoch, "source_epoch"),
+        (Field::TargetEpoch, "target_epoch"),
+    ]))
 }
 
-impl SignedItem<1> for Block {
-    const NAMES: [&'static str; 1] = ["slot"];
+/// Reads each number's maximum over a list; `None` if it is empty.
+struct Highest<const N: usize>(Wanted<N>);
 
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 1], OtherFields) {
-        ([self.slot], self.others)
-    }
-}
-
-impl SignedItem<2> for Vote {
-    const NAMES: [&'static str; 2] = ["source_epoch", "target_epoch"];
-
-    fn parts(self) -> ([Option<MaybeQuoted<u64>>; 2], OtherFields) {
-        ([self.source_epoch, self.target_epoch], self.others)
-    }
-}
-
-/// Each field's maximum over a list; `None` if it is empty.
-fn highest<'de, D: Deserializer<'de>, T: SignedItem<N> + Deserialize<'de>, const N: usize>(
-    from: D,
-) -> Result<Option<[u64; N]>, D::Error> {
-    from.deserialize_any(HighestVisitor::<T, N>(PhantomData))
-}
-
-struct HighestVisitor<T, const N: usize>(PhantomData<T>);
-
-impl<'de, T: SignedItem<N> + Deserialize<'de>, const N: usize> Visitor<'de> for HighestVisitor<T, N> {
+impl<'de, const N: usize> Visitor<'de> for Highest<N> {
     type Value = Option<[u64; N]>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -177,17 +154,58 @@ impl<'de, T: SignedItem<N> + Deserialize<'de>, const N: usize> Visitor<'de> for 
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self::Value, A::Error> {
         let mut highest = None;
-        while let Some((numbers, others)) = items.next_element()?.map(T::parts) {
-            // Older versions of Teku write `{}` for a validator that has never attested.
-            if numbers.iter().all(Option::is_none) && others.is_empty() {
-                continue;
-            }
-            for ((high, number), name) in highest.get_or_insert([0; N]).iter_mut().zip(numbers).zip(T::NAMES)
-            {
-                *high = number.ok_or_else(|| de::Error::missing_field(name))?.value.max(*high);
+        while let Some(item) = items.next_element_seed(Item(self.0))? {
+            let Some(numbers) = item else { continue };
+            for (high, number) in highest.get_or_insert([0; N]).iter_mut().zip(numbers) {
+                *high = number.max(*high);
             }
         }
         Ok(highest)
+    }
+}
+
+/// Reads one item's numbers without an allocation: a file has millions of items. `None` for `{}`, which older
+/// versions of Teku write for a validator that has never attested.
+struct Item<const N: usize>(Wanted<N>);
+
+impl<'de, const N: usize> DeserializeSeed<'de> for Item<N> {
+    type Value = Option<[u64; N]>;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
+        from.deserialize_map(self)
+    }
+}
+
+impl<'de, const N: usize> Visitor<'de> for Item<N> {
+    type Value = Option<[u64; N]>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a signed block or attestation")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self::Value, A::Error> {
+        let mut found = [None; N];
+        let mut has_others = false;
+        while let Some(field) = fields.next_key::<Field>()? {
+            let mut places = self.0.iter().zip(&mut found);
+            let Some(((_, name), place)) = places.find(|((wanted, _), _)| *wanted == field) else {
+                fields.next_value::<IgnoredAny>()?;
+                has_others = true;
+                continue;
+            };
+            if place.replace(fields.next_value::<Option<MaybeQuoted<u64>>>()?).is_some() {
+                return Err(de::Error::duplicate_field(name));
+            }
+        }
+        let found = found.map(Option::flatten);
+        if !has_others && found.iter().all(Option::is_none) {
+            return Ok(None);
+        }
+        let mut numbers = [0; N];
+        for ((number, found), (_, name)) in numbers.iter_mut().zip(found).zip(self.0) {
+            *number = found.ok_or_else(|| de::Error::missing_field(name))?.value;
+        }
+        Ok(Some(numbers))
     }
 }
 
