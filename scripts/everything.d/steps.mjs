@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { needsChartTools } from "../chart.d/needs.mjs";
+import { givenProgram } from "../devnet.d/lib/given.mjs";
 import { repository } from "../devnet.d/lib/layout.mjs";
 import { Namespaces, needsNamespaces } from "../netns.d/namespaces.mjs";
 import { PACKAGING, PROGRAMS, network, networkInputs, placeOf } from "./networks.mjs";
@@ -94,16 +95,17 @@ const FROM_PACKAGES = { build: [...UNPACK, PACKAGES], env: { CAPSTAN_INSTALL_FIL
 /**
  * @param {string} words
  * @param {number} minutes
- * @param {string[]} [crates]
+ * @param {Work["needs"]} [needs]
  */
-const bench = (words, minutes, crates = ["capstan", "bench"]) =>
+const bench = (words, minutes, needs) =>
   script(`bench-${words.replace(/ -*/g, "-")}`, minutes, `scripts/bench ${words}`, {
-    crates,
+    crates: ["capstan", "bench"],
+    needs,
     paths: [...PACKAGING, "node/tools/bench"],
     setup: setup("--bench"),
     build: ["scripts/package.d/build", "-p", "bench", "--bins"],
     // Any other reason for not measuring is a failure.
-    declines: /^not measured: (a signature takes|.*disk syncs cannot be counted)/,
+    declines: /^not measured: a signature takes/,
   });
 
 /** It compiles these sources without depending on their crates: see node/tools/simulator/build.rs. */
@@ -203,17 +205,16 @@ const SLICES = {
     script("properties", 23, "scripts/properties", { tested: ["types", "duty", "testkit"] }),
     script("fuzz", 12, "scripts/fuzz", { crates: ["fuzz"], paths: ["node/rules/qbft/tests/committee", "node/rules/duty/tests", "node/rules/dkg/src/tests/fixtures"] }),
   ],
-  "bench-parts": [bench("bls", 2), bench("validation", 4), bench("flood", 4), bench("registry", 6), bench("signer", 3), bench("first-start", 8)],
+  "bench-parts": [bench("bls", 2), bench("validation", 4), bench("flood", 4), bench("registry", 6)],
   "bench-duties": [bench("committee", 16), bench("burst", 6), bench("api", 10)],
   "bench-start": [bench("checkpoint", 20), bench("aged", 15)],
   "bench-commands": [bench("commands", 15)],
-  "bench-relay": [bench("wide relay", 20), bench("wide first-start", 8)],
+  "bench-relay": [bench("wide relay", 20)],
+  "bench-sync": [bench("wide first-start", 30, () => givenProgram("CAPSTAN_ANCHOR", "Anchor"))],
   "bench-public": [bench("wide public", 35)],
   "bench-many": [bench("wide committees", 7), bench("wide large", 7), bench("wide strangers", 9), bench("wide scale", 12)],
   // Long enough for the ledger to be full, after which memory must not grow.
   "bench-long": [bench("wide strangers --slots 320", 35)],
-  // The setting is off by default, and only the cryptography differs.
-  "bench-fast": [bench("committee --fast-arithmetic", 16, ["crypto"])],
 };
 
 /** @type {Step[]} */

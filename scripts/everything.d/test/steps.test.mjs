@@ -31,7 +31,7 @@ test("every benchmark, and every part of wide, is a step", () => {
   const known = captures(read("node/tools/bench/src/main.rs"), /Some\("([^"]+)"\) =>/g).filter((name) => !["corpus", "wide"].includes(name));
   const parts = captures(usageOf("bench"), /^ {6}([a-z][a-z-]*) {2}/gm).map((part) => `wide ${part}`);
   assert.ok(known.includes("flood") && parts.includes("wide relay"));
-  const expected = [...known, ...parts, "committee --fast-arithmetic", "wide strangers --slots 320"].map((words) => `scripts/bench ${words}`);
+  const expected = [...known, ...parts, "wide strangers --slots 320"].map((words) => `scripts/bench ${words}`);
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/bench")).sort(), expected.sort());
 });
 
@@ -75,7 +75,7 @@ test("a change of prose, of a test or of the results voids nothing, and nor does
 test("a change of code, of a dependency or of a page's commands voids the steps that use it", () => {
   const afterVault = staleAfter("node/services/vault/src/lib.rs");
   for (const { name } of STEPS.filter(({ slice }) => slice === RELEASE || slice.startsWith("simulator"))) assert.ok(afterVault.includes(name), name);
-  assert.ok(!afterVault.includes("bench-committee-fast-arithmetic") && !staleAfter("node/interfaces/api/src/lib.rs").includes("simulator-1"));
+  assert.ok(!staleAfter("node/interfaces/api/src/lib.rs").includes("simulator-1"));
   assert.equal(staleAfter("Cargo.lock", (text) => text.replace(/(name = "blst"\nversion = ")/, "$11")).length, STEPS.length);
   assert.deepEqual(staleAfter("deploy/manual/INSTALL.md", (text) => `${text}\n    another command\n`), ["package", "install", "podman", "manual"]);
   assert.deepEqual(staleAfter("deploy/manual/BACKUP.md", (text) => text.replace("\n## ", "\n## Not ")), ["install", "manual"]);

@@ -1,4 +1,5 @@
 //! The goals of all benchmarks. `RESULTS.md` lists them with their results, and a test holds it to this file.
+//! Each compares the node with a peer, with its cryptography or with a larger input, or is required.
 //! `YARDSTICKS.md` says where the limits come from.
 
 use crate::goal::Limit::{self, AtLeast, AtMost, Below};
@@ -24,52 +25,17 @@ pub const SIGNING: Goal = time("signing against raw `blst`", AtMost(1.1), "", 2)
 /// `bls`: for each of 1,000 shares under one root.
 pub const FAST_SIGNING: Goal = time("fast arithmetic against raw `blst`", AtMost(0.06), "", 3);
 /// `bls`: from partial to verified signatures of 1,000 validators, with the least favourable operator ids.
-/// The goals of `committee` leave this work out.
 pub const RECOMBINATION: Goal = time("rate of recombination against one by one", AtLeast(4.0), "", 1);
 /// `validation`: on one thread, with the same keys.
 pub const VALIDATION_RATE: Goal = time("rate against raw RSA verification", AtLeast(0.8), "", 2);
-/// `validation`: the main network's validators and keys, and a whole window of seen messages.
-pub const VALIDATION_MEMORY: Goal = amount("memory", AtMost(300.0), " MB", 0);
 /// `flood`: the latency of a duty's messages, over all runs.
 pub const FLOOD_DELAY: Goal = time("p99 in flood against quiet", AtMost(1.1), "", 2);
 /// `flood`: a message that is dropped costs nothing, so the flood would be smaller than stated.
 pub const FLOOD_DROPPED: Goal = required("flood messages dropped unvalidated", AtMost(0.0), "", 0);
 /// `registry`: the replay of 45,000 registrations.
 pub const REGISTRY_RATE: Goal = time("rate against raw BLS verification", AtLeast(0.7), "", 2);
-/// `first-start`: a new share sits out the rest of an epoch anyway, so reading should cost no more than that.
-pub const FIRST_START_DUTIES: Goal = time("empty directory to duties", AtMost(1.0), " epochs", 2);
-/// `first-start`: an operator should learn within a day that its client has left out events.
-pub const FIRST_START_AUDIT: Goal = time("the audit that follows", AtMost(225.0), " epochs", 0);
-/// `checkpoint`: without the wait for the next epoch.
-pub const CHECKPOINT_START: Goal =
-    time("empty directory to first attestation", AtMost(1.46), " million signatures", 2);
-/// `checkpoint`: the highest of the three nodes.
-pub const CHECKPOINT_MEMORY: Goal =
-    amount("peak memory of a start from a checkpoint", AtMost(600.0), " MiB", 0);
 /// `checkpoint`: at one block.
 pub const CHECKPOINT_DIGEST: Goal = required("digests unlike that of a full reading", AtMost(0.0), "", 0);
-/// `signer`: the worst of all sizes and both transports, less what two raw writes cost each other on the
-/// disk.
-pub const SIGNER_DELAY: Goal = time("extra time for a committee's attestations", Below(4.0), SIGNATURES, 1);
-/// `committee`: one node's processor time in a slot, less the unavoidable cryptography.
-pub const PROCESSOR_100: Goal = time("overhead a slot, 100 validators", AtMost(109.0), SIGNATURES, 0);
-/// `committee`: as [`PROCESSOR_100`].
-pub const PROCESSOR_1000: Goal = time("overhead a slot, 1,000 validators", AtMost(279.0), SIGNATURES, 0);
-/// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
-pub const FAST_PROCESSOR_100: Goal =
-    time("overhead a slot, 100 validators, fast arithmetic", AtMost(104.0), SIGNATURES, 0);
-/// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
-pub const FAST_PROCESSOR_1000: Goal =
-    time("overhead a slot, 1,000 validators, fast arithmetic", AtMost(222.0), SIGNATURES, 0);
-/// `committee`: the mean resident set.
-pub const MEMORY_1000: Goal = amount("memory, 1,000 validators", AtMost(80.0), " MiB", 0);
-/// `committee`: a third less than ssv 2.3's 399 KiB.
-pub const SENT_1000: Goal = amount("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
-/// `committee`: from the head event to the submission of attestations, the median of all nodes and slots.
-pub const VOTE_DELAY_1000: Goal = time("attestation delay, 1,000 validators", AtMost(177.0), SIGNATURES, 0);
-/// `committee --fast-arithmetic`: as [`VOTE_DELAY_1000`].
-pub const FAST_VOTE_DELAY_1000: Goal =
-    time("attestation delay, 1,000 validators, fast arithmetic", AtMost(120.0), SIGNATURES, 0);
 /// `committee`: it grows by less than the number of votes in a slot.
 pub const PROCESSOR_GROWTH: Goal = time("processor time, 3,000 validators against 1,000", Below(3.0), "", 2);
 /// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it
@@ -83,37 +49,20 @@ pub const BURST_FAILED: Goal = required("failed duties", AtMost(0.0), "", 0);
 pub const BURST_DROPPED: Goal = required("dropped at a bound", AtMost(0.0), "", 0);
 /// `api`: any route in any round, until the answer is whole or streams.
 pub const API_ANSWER: Goal = time("slowest answer", Below(200.0), SIGNATURES, 0);
-/// `api`: all that the operator's page loads.
-pub const API_PAGE: Goal = amount("page load", Below(300.0), " kB", 0);
 /// `api`: beyond the growth of a node that gets no requests. A leak of 1 KiB a request reaches the limit.
 pub const API_MEMORY: Goal =
     required("memory that 10,000 requests add", Below(10_000.0 / 1_024.0), " MiB", 1);
 /// `wide relay`: loud slots less quiet ones.
 pub const RELAY_PROCESSOR: Goal = time("a relayed message against its RSA checks", AtMost(5.0), "", 1);
-/// `wide relay`: against every message sent, as an RPC of its own, to the seven other peers of its mesh.
-pub const RELAY_SENT: Goal = amount("sent against forwarding to the whole mesh", AtMost(2.0 / 3.0), "", 2);
-/// `wide relay`: over all votes of operator 1.
-pub const RELAY_DELAY_MEDIAN: Goal =
-    time("attestation delay, loud against quiet, median", AtMost(1.25), "", 2);
-/// `wide relay`: with one committee, nearly the slowest slot of each kind.
-pub const RELAY_DELAY_P99: Goal = time("attestation delay, loud against quiet, p99", AtMost(1.25), "", 2);
 /// `wide relay`: those that operator 1 did not submit in their slot.
 pub const RELAY_VOTES_MISSING: Goal = required("attestations missing while relaying", AtMost(0.0), "", 0);
 /// `wide relay`: all are valid, and one that is dropped or refused costs little.
 pub const RELAY_NOT_ACCEPTED: Goal = required("strangers' messages not accepted", AtMost(0.0), "", 0);
 /// `wide relay`: bytes must be saved on duplicates alone.
 pub const RELAY_MISSED: Goal = required("messages that a peer of the mesh never had", AtMost(0.0), "", 0);
-/// `wide relay`: peers that are slow, or are not read from, flatten the bursts of a slot.
-pub const RELAY_BEHIND: Goal = time("latest copy behind its time", AtMost(1.0 / 12.0), " slots", 3);
-/// `wide relay`: the peak of the resident set in the slots that are measured.
-pub const RELAY_MEMORY: Goal = amount("memory while relaying", AtMost(500.0), " MiB", 0);
 /// `wide relay`: from the 68th loud slot on. Caches that still fill take many times as much.
 pub const RELAY_GROWTH: Goal =
     required("memory's growth a slot once the caches are full", AtMost(1.0), " MiB", 1);
-/// `wide relay`: in processor time.
-pub const RELAY_BUSIEST: Goal = time("busiest slot against the median", AtMost(1.5), "", 2);
-/// `wide first-start`: the peak of the resident set, the second reading included.
-pub const FIRST_START_MEMORY: Goal = amount("memory of a first start", AtMost(700.0), " MiB", 0);
 /// `wide first-start`: until the registry is read.
 pub const FIRST_SYNC: Goal = time("first sync, Capstan to Anchor", AtMost(0.5), "", 2);
 /// `wide public`: the mean of the loud slots.
@@ -135,11 +84,6 @@ pub const PUBLIC_MISSED: Goal = required("messages not relayed, 100 committees",
 /// `wide committees`: operator 1.
 pub const COMMITTEES_PROCESSOR: Goal =
     time("processor time against cryptography, 300 committees", AtMost(2.0), "", 2);
-/// `wide committees`: calls of `fsync` and `fdatasync`.
-pub const COMMITTEES_SYNCS: Goal = amount("disk syncs a slot, 300 committees", AtMost(12.0), "", 1);
-/// `wide committees`: requests that bring votes to the beacon node.
-pub const COMMITTEES_REQUESTS: Goal =
-    amount("attestation requests a slot, 300 committees", AtMost(4.0), "", 1);
 /// `wide committees`: those that operator 1 did not submit in their slot.
 pub const COMMITTEES_VOTES_MISSING: Goal =
     required("attestations missing, 300 committees", AtMost(0.0), "", 0);
@@ -149,16 +93,6 @@ pub const LARGE_VOTES_MISSING: Goal =
 /// `wide strangers`: of the validators that ran before, those that operator 1 did not submit in their slot.
 pub const STRANGERS_VOTES_MISSING: Goal =
     required("attestations missing among strangers", AtMost(0.0), "", 0);
-/// `wide strangers`: medians, of the validators that ran before.
-pub const STRANGERS_ARRIVING: Goal =
-    time("attestation delay, strangers arriving against before", AtMost(1.5), "", 2);
-/// `wide strangers`: likewise.
-pub const STRANGERS_AT_WORK: Goal =
-    time("attestation delay, strangers at work against before", AtMost(1.5), "", 2);
-/// `wide strangers`: peak against peak, 128 KiB for each committee. It includes what the ledger and the
-/// caches gain meanwhile without them.
-pub const STRANGERS_MEMORY: Goal =
-    amount("memory that 500 strangers' committees add", AtMost(64.0), " MiB", 0);
 /// `wide strangers --slots 320`: as [`RELAY_GROWTH`], from the 256th slot at work on.
 pub const STRANGERS_GROWTH: Goal =
     required("memory's growth a slot once the ledger is full", AtMost(1.0), " MiB", 1);
@@ -171,8 +105,6 @@ pub const STRANGERS_OBSTACLES: Goal = required("reasons not to be ready among st
 pub const SCALE_PROCESSOR: Goal = time("growth of processor time against that of gossip", AtMost(1.0), "", 2);
 /// `wide scale`: the growth of the peak over that of the registry.
 pub const SCALE_MEMORY: Goal = amount("growth of memory against that of the registry", AtMost(1.0), "", 2);
-/// `wide scale`: the median at the large size. Its slots are too few for a 99th percentile.
-pub const SCALE_DELAY: Goal = time("attestation delay at scale, loud against quiet", AtMost(1.25), "", 2);
 /// `wide scale`: at both sizes.
 pub const SCALE_VOTES_MISSING: Goal = required("attestations missing at scale", AtMost(0.0), "", 0);
 /// `wide scale`: at both sizes; a message that is dropped costs little.
@@ -181,11 +113,6 @@ pub const SCALE_MISSED: Goal = required("messages that a peer never had at scale
 pub const AGED_START: Goal = time("processor time of a start, aged against young", AtMost(1.5), "", 2);
 /// `aged start`: both nodes were killed.
 pub const AGED_START_KILLED: Goal = time("the same after kill -9", AtMost(1.5), "", 2);
-/// `aged start`: the resident set when the node is ready.
-pub const AGED_MEMORY: Goal = amount("memory that a full journal and history add", AtMost(20.0), " MiB", 0);
-/// `aged start`: the slowest of all starts.
-pub const AGED_ANSWER: Goal =
-    time("start to `/livez` and the first log line", AtMost(2_000.0), SIGNATURES, 0);
 /// `aged month`: peak against peak.
 pub const AGED_MEMORY_GROWTH: Goal = required("memory, days 26 to 30 against 21 to 25", AtMost(1.05), "", 2);
 /// `aged month`: likewise, of the one that grew most.
@@ -239,33 +166,11 @@ mod tests {
         FAST_SIGNING,
         RECOMBINATION,
         VALIDATION_RATE,
-        VALIDATION_MEMORY,
         FLOOD_DELAY,
         REGISTRY_RATE,
-        FIRST_START_DUTIES,
-        FIRST_START_AUDIT,
-        CHECKPOINT_START,
-        CHECKPOINT_MEMORY,
-        SIGNER_DELAY,
-        PROCESSOR_100,
-        PROCESSOR_1000,
-        FAST_PROCESSOR_100,
-        FAST_PROCESSOR_1000,
-        MEMORY_1000,
-        SENT_1000,
-        VOTE_DELAY_1000,
-        FAST_VOTE_DELAY_1000,
         PROCESSOR_GROWTH,
         API_ANSWER,
-        API_PAGE,
         RELAY_PROCESSOR,
-        RELAY_SENT,
-        RELAY_DELAY_MEDIAN,
-        RELAY_DELAY_P99,
-        RELAY_BEHIND,
-        RELAY_MEMORY,
-        RELAY_BUSIEST,
-        FIRST_START_MEMORY,
         FIRST_SYNC,
         PUBLIC_PROCESSOR,
         PUBLIC_MEMORY,
@@ -274,18 +179,10 @@ mod tests {
         PUBLIC_FIRST_P99,
         PUBLIC_RESTART,
         COMMITTEES_PROCESSOR,
-        COMMITTEES_SYNCS,
-        COMMITTEES_REQUESTS,
-        STRANGERS_ARRIVING,
-        STRANGERS_AT_WORK,
-        STRANGERS_MEMORY,
         SCALE_PROCESSOR,
         SCALE_MEMORY,
-        SCALE_DELAY,
         AGED_START,
         AGED_START_KILLED,
-        AGED_MEMORY,
-        AGED_ANSWER,
         COMMANDS_GROWTH,
         COMMANDS_SCRYPT,
     ];

@@ -45,14 +45,12 @@ fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
         Some("checkpoint") => commands::checkpoint::run(out),
         Some("commands") => commands::growth::run(out),
         Some("committee") => commands::committee::run(out),
-        Some("first-start") => commands::registry::first_start::run(out),
         Some("flood") => commands::flood::run(out),
         Some("registry") => commands::registry::run(out),
-        Some("signer") => commands::signer::run(out),
         Some("validation") => commands::validation::run(out),
         Some("wide") => commands::wide::run(out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | registry | first-start | checkpoint | committee | burst | api | signer | aged | commands | wide"
+            "usage: scripts/bench bls | validation | flood | registry | checkpoint | committee | burst | api | aged | commands | wide"
         ),
     }
 }

@@ -77,11 +77,17 @@ pub fn conclude(result: Result<Verdict>, out: &mut impl Write, errors: &mut impl
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::goals::{MEMORY_1000, PROCESSOR_100, VOTES_MISSING};
+    use crate::goal::{Goal, Kind, Limit};
+    use crate::goals::VOTES_MISSING;
+
+    const MEMORY: Goal =
+        Goal { what: "memory", kind: Kind::Amount, limit: Limit::AtMost(80.0), unit: " MiB", decimals: 0 };
+    const TIME: Goal =
+        Goal { what: "time", kind: Kind::Time, limit: Limit::AtMost(109.0), unit: " ms", decimals: 0 };
 
     const EARLIER: &str = "processor\tfigure\treference\tlast\n\
-        a\tmemory, 1,000 validators\t75\t78\n\
-        a\toverhead a slot, 100 validators\t60\t61\n";
+        a\tmemory\t75\t78\n\
+        a\ttime\t60\t61\n";
 
     /// The exit code, the output and the file of figures afterwards.
     fn ending(verdict: Verdict) -> (u8, String, String) {
@@ -91,13 +97,13 @@ mod tests {
     }
 
     fn committee(memory: f64, missing: usize) -> Verdict {
-        Verdict::of(MEMORY_1000.judge(memory), [VOTES_MISSING.judge_count(missing)])
+        Verdict::of(MEMORY.judge(memory), [VOTES_MISSING.judge_count(missing)])
     }
 
     #[test]
     fn a_known_miss_is_printed_twice_and_ends_with_0() {
         let (code, out, figures) = ending(committee(81.04, 0));
-        let miss = "MISSED: memory, 1,000 validators: 81 MiB (last 78; target at most 80 MiB)";
+        let miss = "MISSED: memory: 81 MiB (last 78; target at most 80 MiB)";
         let met = "met: attestations missing: 0 (must be at most 0)";
         assert_eq!((code, out), (0, format!("\n{miss}\n{met}\n\npassed: 1 of 2 goals missed; {miss}\n")));
         assert_eq!(figures, EARLIER.replace("78", "81"));
@@ -117,7 +123,7 @@ mod tests {
     fn a_regression_ends_with_1_and_one_slow_run_with_0() {
         let (code, out, _) = ending(committee(94.0, 0));
         assert!(code == 1 && out.ends_with("REGRESSED from the reference 75\n"), "{out}");
-        let (code, out, _) = ending(Verdict::of(PROCESSOR_100.judge(100.0), []));
+        let (code, out, _) = ending(Verdict::of(TIME.judge(100.0), []));
         assert!(code == 0 && out.ends_with("SLOWER ONCE than the reference 60\n"), "{out}");
     }
 

@@ -7,7 +7,6 @@ pub mod committee;
 pub mod flood;
 pub mod growth;
 pub mod registry;
-pub mod signer;
 mod support;
 pub mod validation;
 pub mod wide;

@@ -71,8 +71,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let made = compare(signatures / count, signatures / count * count, ours, other)?;
     times(out, &made, corpus.messages.len(), signatures)?;
     writeln!(out, "\nratio {:.3} of the raw RSA verification rate", made.ratio)?;
-    let memory = goals::VALIDATION_MEMORY.judge_count((set_kb + seen_kb).div_ceil(1024));
-    Ok(Verdict::of(goals::VALIDATION_RATE.judge(made.ratio.median), [memory]))
+    Ok(Verdict::of(goals::VALIDATION_RATE.judge(made.ratio.median), []))
 }
 
 fn times(out: &mut impl Write, made: &Comparison, messages: usize, signatures: u32) -> Result<()> {

@@ -28,7 +28,7 @@ use vault::{AttestationRequest, LoadReason, SecretShare, SignerId, Vault, Waterm
 use super::diary::{Diary, MISSED_ONE_IN, SLOTS_PER_EPOCH};
 use super::{bytes, mib};
 use crate::commands::registry::chain::{Chain, Shape};
-use crate::commands::registry::client::{self, Pace};
+use crate::commands::registry::client;
 use crate::commands::registry::corpus;
 use crate::commands::registry::node::Node;
 
@@ -60,7 +60,7 @@ pub fn run(runtime: &Runtime, folder: &Path, out: &mut impl Write) -> Result<Vec
     let history = History::open(folder, rules)?;
     let shape = Shape { first: 1, head: FIRST_HEAD, full: 0, grows: false };
     let chain = Arc::new(Chain::new(shape, &corpus::open(REGISTRATIONS)?)?);
-    let url = runtime.block_on(client::serve(Arc::clone(&chain), Pace::default()))?;
+    let url = runtime.block_on(client::serve(Arc::clone(&chain)))?;
     let registry = runtime.block_on(async { Node::polling(&url, 1, Some(Duration::from_millis(2))) })?;
     let mut days = BTreeMap::new();
     for day in 1..=DAYS {

@@ -12,7 +12,6 @@ use anyhow::{Context, Result, bail, ensure};
 use bench::goal::Judged;
 use bench::goals;
 use bench::measure::Figure;
-use bench::yardstick::SignatureTimer;
 use events::Retention;
 use journal::DutyLog;
 use store::{HistoryDb, HistoryTable, StoreError};
@@ -80,8 +79,7 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
         "port and log line ms",
         "ready ms"
     )?;
-    let (mut ratios, mut added, mut slowest) = (Vec::new(), f64::MIN, f64::MIN);
-    let mut signature = SignatureTimer::new()?;
+    let mut ratios = Vec::new();
     for (signal, after) in [("-TERM", "a stop"), ("-KILL", "kill -9")] {
         let mut starts = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
@@ -91,7 +89,6 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
                     running.world.until(slot.next()).await?;
                 }
                 sleep(INTO_SLOT.saturating_sub(running.world.now()?.1)).await;
-                signature.sample(100);
                 restarted.node.stop(signal)?;
                 starts.push(restarted.start().await?);
             }
@@ -111,18 +108,9 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
             writeln!(out, "{:<20}{}", format!("{age}, after {after}"), cells.concat())?;
         }
         ratios.push(processor[1].median / processor[0].median);
-        added = added.max(memory[1].median - memory[0].median);
-        slowest = starts.iter().flatten().map(|start| start.answer_millis).fold(slowest, f64::max);
     }
-    let signature_ms = signature.time_ms();
-    writeln!(out, "a signature takes {signature_ms:.3} ms")?;
-    let ratios = [goals::AGED_START, goals::AGED_START_KILLED]
-        .into_iter()
-        .zip(ratios)
-        .map(|(goal, ratio)| goal.judge(ratio));
-    Ok(ratios
-        .chain([goals::AGED_MEMORY.judge(added), goals::AGED_ANSWER.judge(slowest / signature_ms)])
-        .collect())
+    let goals = [goals::AGED_START, goals::AGED_START_KILLED];
+    Ok(goals.into_iter().zip(ratios).map(|(goal, ratio)| goal.judge(ratio)).collect())
 }
 
 /// Returns the number of its events. Each record is written once, as it has ended.

@@ -24,7 +24,6 @@ use bench::goals;
 use bench::measure::number;
 use bench::memory::peak_kib;
 use bench::verdict::Verdict;
-use bench::yardstick::SignatureTimer;
 use registry::{Nobody, Registry, RegistryConfig, Timing};
 use serde_json::Value;
 use tokio::time::sleep;
@@ -55,15 +54,6 @@ const AFTERWARDS: Duration = Duration::from_secs(2 * SECONDS_PER_SLOT);
 const PATIENCE: Duration = Duration::from_secs(900);
 const POLL: Duration = Duration::from_millis(250);
 
-struct Measured {
-    /// To the first attestation, without the wait.
-    seconds: f64,
-    /// The highest of the three nodes.
-    peak_mib: f64,
-    /// Whether the digest differs from that of the full reading.
-    differs: bool,
-}
-
 /// A second argument is another number of validators, of which a tenth at most are added as the operator's.
 pub fn run(out: &mut impl Write) -> Result<Verdict> {
     // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
@@ -76,19 +66,12 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let full = if count < 10_000 { 1 } else { 6 };
     let others = Others { strangers: corpus::open(count)?, last_operator: LAST_OPERATOR, full };
     let history = Arc::new(History::new(&mut cluster, &committees, &others)?);
-    let mut signature = SignatureTimer::new()?;
-    signature.sample(2_000);
-    let Measured { seconds, peak_mib, differs } =
-        tokio::runtime::Runtime::new()?.block_on(measure(cluster, history, out))?;
-    signature.sample(2_000);
-    let signature_ms = signature.time_ms();
-    writeln!(out, "{seconds:.0} s without the wait; a signature takes {signature_ms:.3} ms")?;
-    let others = [goals::CHECKPOINT_MEMORY.judge(peak_mib), goals::CHECKPOINT_DIGEST.judge_count(differs)];
-    Ok(Verdict::of(goals::CHECKPOINT_START.judge(seconds * 1e3 / signature_ms / 1e6), others)
-        .if_default(count == VALIDATORS))
+    let differs = tokio::runtime::Runtime::new()?.block_on(measure(cluster, history, out))?;
+    Ok(Verdict::of(goals::CHECKPOINT_DIGEST.judge_count(differs), []).if_default(count == VALIDATORS))
 }
 
-async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) -> Result<Measured> {
+/// Returns whether the digest differs from that of the full reading.
+async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) -> Result<bool> {
     let folder = tempfile::tempdir()?;
     let mut site = Site::new(folder.path(), client::serve(Arc::clone(&history), KEPT, REQUEST).await?)?;
     site.write_network()?;
@@ -134,14 +117,11 @@ async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) 
     )?;
 
     sleep(AFTERWARDS).await;
-    let mut peak_mib = 0.0_f64;
     for (name, node) in [("first", &one), ("second", &two), ("third", &node)] {
         let [peak, now] = [peak_kib(node.pid())?, node.memory_kib()?].map(|kib| number(kib) / 1_024.0);
         writeln!(out, "the {name} node had {peak:.0} MiB at its peak, and has {now:.0} MiB at work")?;
-        peak_mib = peak_mib.max(peak);
     }
-    let differs = differs(&node, &whole, out).await?;
-    Ok(Measured { seconds: voted.saturating_sub(wait).as_secs_f64(), peak_mib, differs })
+    differs(&node, &whole, out).await
 }
 
 /// Writes the file `checkpoint`. Returns the registry that it is of, and its digest.

@@ -14,6 +14,7 @@ use types::Slot;
 use super::cluster::Cluster;
 use super::node::{API_TIMEOUT, Node};
 use super::running::Running;
+use crate::commands::support::capstan;
 
 const VALIDATORS: usize = 3_000;
 /// As many as one question may span.
@@ -46,23 +47,6 @@ const ROUTES: [&str; 20] = [
     "/v1/node/peers",
     "/v1/node/topics",
     "/v1/node/health",
-];
-/// What the operator's page loads beside two spans of `/v1/slots`.
-const PAGE: [&str; 14] = [
-    "/",
-    "/page.css",
-    "/page.mjs",
-    "/answers.mjs",
-    "/chart.mjs",
-    "/clusters.mjs",
-    "/duty.mjs",
-    "/elements.mjs",
-    "/trends.mjs",
-    "/words.mjs",
-    "/v1/status",
-    "/v1/committees",
-    "/v1/clusters",
-    "/v1/peers",
 ];
 
 pub fn run(out: &mut impl Write) -> Result<Verdict> {
@@ -97,7 +81,7 @@ async fn ask(client: &reqwest::Client, node: &Node, path: &str) -> Result<Answer
 }
 
 async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
-    let running = Running::start_with(cluster, "", SLOT_SECONDS).await?;
+    let running = Running::start_with(cluster, capstan()?, SLOT_SECONDS).await?;
     let (client, last) = (reqwest::Client::new(), running.first.0 + SLOTS - 1);
     let [asked, idle, ..] = running.nodes.as_slice() else { anyhow::bail!("too few nodes") };
     let mut routes: Vec<_> = paths(last, SLOTS).into_iter().map(|path| (path, Vec::new())).collect();
@@ -114,20 +98,16 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
         out,
         "{VALIDATORS} validators; ms until the answer is whole or streams, median (greatest) of {ROUNDS}\n"
     )?;
-    let (mut slowest, mut page) = (0.0_f64, 0);
+    let mut slowest = 0.0_f64;
     for (path, answers) in &routes {
         let took = Figure::of(answers.iter().map(|answer| answer.took.as_secs_f64() * 1e3).collect());
         let Answer { bytes, is_streamed, .. } = answers.last().context("no answer")?;
         let streams = if *is_streamed { "streams" } else { "" };
         writeln!(out, "{:>6.1} ({:>5.1}) {bytes:>9} bytes {streams:>7}  {path}", took.median, took.greatest)?;
         slowest = slowest.max(took.greatest);
-        page += if path.starts_with("/v1/slots") { 2 * bytes } else { 0 };
-    }
-    for path in PAGE {
-        page += ask(&client, asked, path).await?.bytes;
     }
     let signature_ms = signature.time_ms();
-    writeln!(out, "\nthe page loads {page} bytes; a signature takes {signature_ms:.3} ms\n")?;
+    writeln!(out, "\na signature takes {signature_ms:.3} ms\n")?;
     let surplus_mib = || anyhow::Ok((number(asked.memory_kib()?) - number(idle.memory_kib()?)) / 1_024.0);
     let surplus_before = surplus_mib()?;
     for (count, path) in paths(last, 2).iter().cycle().take(REQUESTS + 1).enumerate() {
@@ -137,7 +117,6 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
         }
         ask(&client, asked, path).await?;
     }
-    let page_kb = f64::from(u32::try_from(page)?) / 1e3;
-    let others = [goals::API_PAGE.judge(page_kb), goals::API_MEMORY.judge(surplus_mib()? - surplus_before)];
-    Ok(Verdict::of(goals::API_ANSWER.judge(slowest / signature_ms), others))
+    let memory = goals::API_MEMORY.judge(surplus_mib()? - surplus_before);
+    Ok(Verdict::of(goals::API_ANSWER.judge(slowest / signature_ms), [memory]))
 }

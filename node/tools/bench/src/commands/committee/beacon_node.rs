@@ -39,8 +39,6 @@ pub struct Records {
 #[derive(Clone, Copy, Default)]
 pub struct Traffic {
     pub requests: usize,
-    /// Those that bring votes.
-    pub vote_requests: usize,
     /// Aggregates that were submitted.
     pub aggregates: usize,
     /// Validators that were looked up by their keys.
@@ -79,7 +77,6 @@ impl Asked<'_> {
         let mut records = self.world.records();
         let traffic = records.traffic.entry(self.operator).or_default();
         traffic.requests += 1;
-        traffic.vote_requests += usize::from(self.seen.path == mock::PATH_ATTESTATIONS);
         traffic.bytes += self.seen.body.len() + size;
         answer
     }

@@ -14,19 +14,19 @@ mod blocks;
 pub mod burst;
 pub mod cluster;
 pub mod cryptography;
-mod judge;
 pub mod node;
 pub mod running;
 
 use std::collections::HashMap;
 use std::io::Write;
 use std::num::NonZeroU64;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use bench::goals;
 use bench::measure::Figure;
 use bench::verdict::Verdict;
-use bench::yardstick::SignatureTimer;
 use types::{Slot, SsvFork};
 
 use self::beacon_chain::{SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
@@ -34,36 +34,33 @@ use self::beacon_node::World;
 use self::cluster::Cluster;
 use self::node::Node;
 use self::running::Running;
+use super::support::capstan;
 
 /// Validators of the committee, one measurement after the other.
 const SIZES: [usize; 3] = [100, 1_000, 3_000];
 /// Slots that are measured; the first begins an epoch.
 const SLOTS: u64 = 12;
-/// The time into a slot at which the nodes are idle: after the attestations and before the aggregates.
-const IDLE_AT: Duration = Duration::from_secs(SECONDS_PER_SLOT / 2);
 
 struct Options {
     sizes: Vec<usize>,
     slots: u64,
-    is_fast: bool,
+    /// Instead of the `capstan` of this build.
+    program: Option<PathBuf>,
 }
 
 impl Options {
     fn read(mut arguments: impl Iterator<Item = String>) -> Result<Self> {
-        let mut options = Self { sizes: SIZES.to_vec(), slots: SLOTS, is_fast: false };
+        let mut options = Self { sizes: SIZES.to_vec(), slots: SLOTS, program: None };
         while let Some(name) = arguments.next() {
-            if name == "--fast-arithmetic" {
-                options.is_fast = true;
-                continue;
-            }
-            let value = arguments.next().with_context(|| format!("{name} needs a number"))?;
+            let value = arguments.next().with_context(|| format!("{name} needs a value"))?;
             match name.as_str() {
                 "--validators" => {
                     options.sizes = value.split(',').map(str::parse).collect::<Result<_, _>>()?;
                 }
                 "--slots" => options.slots = value.parse::<NonZeroU64>()?.get(),
+                "--program" => options.program = Some(std::path::absolute(value)?),
                 _ => bail!(
-                    "usage: scripts/bench committee [--validators 100,1000,3000] [--slots 12] [--fast-arithmetic]"
+                    "usage: scripts/bench committee [--validators 100,1000,3000] [--slots 12] [--program CAPSTAN]"
                 ),
             }
         }
@@ -76,7 +73,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     writeln!(
         out,
         "each of four nodes, mean of {} slots: median (least..greatest) of the nodes\n\n\
-         {:>10} {:>12} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12} {:>13}",
+         {:>10} {:>12} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12}",
         options.slots,
         "validators",
         "attestations",
@@ -85,36 +82,41 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "memory MiB",
         "sent KiB",
         "head to submit ms",
-        "missing",
-        "signature ms"
+        "missing"
     )?;
-    let is_default = options.sizes == SIZES && options.slots == SLOTS;
+    let is_default = options.sizes == SIZES && options.slots == SLOTS && options.program.is_none();
     let runtime = tokio::runtime::Runtime::new()?;
     let mut sizes = Vec::new();
-    for size in options.sizes {
+    for &size in &options.sizes {
         let cluster = Cluster::new(size)?;
-        let mut measured = runtime.block_on(measure(cluster, options.slots, options.is_fast))?;
+        let measured = runtime.block_on(measure(cluster, &options))?;
         let votes = u32::try_from(size)? / u32::try_from(SLOTS_PER_EPOCH)?;
         let least = cryptography::of_a_slot(votes, 1, SsvFork::Alan)?.as_secs_f64() * 1e3;
-        measured.cryptography_ms = least;
         let show = |figure: Figure| format!("{figure:.0}");
         writeln!(
             out,
-            "{size:>10} {votes:>12} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12} {:>13.3}",
+            "{size:>10} {votes:>12} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12}",
             show(measured.processor),
             show(measured.memory),
             show(measured.sent),
             show(measured.delay),
-            measured.silent,
-            measured.signature_ms
+            measured.silent
         )?;
         sizes.push((size, measured));
     }
-    let (verdict, not_judged) = judge::verdict(&sizes, options.is_fast);
-    for goal in not_judged {
-        writeln!(out, "not judged, since its size did not run: {}", goal.what)?;
-    }
-    Ok(verdict.if_default(is_default))
+    Ok(verdict(&sizes).if_default(is_default))
+}
+
+/// Judges every measurement, given with its number of validators.
+fn verdict(sizes: &[(usize, Measured)]) -> Verdict {
+    let processor =
+        |wanted| sizes.iter().find(|(size, _)| *size == wanted).map(|(_, one)| one.processor.median);
+    let growth = processor(3_000).zip(processor(1_000)).map(|(large, small)| large / small);
+    let missing: usize = sizes.iter().map(|(_, measured)| measured.silent).sum();
+    Verdict::of(
+        goals::VOTES_MISSING.judge_count(missing),
+        growth.map(|growth| goals::PROCESSOR_GROWTH.judge(growth)),
+    )
 }
 
 /// What the nodes did in a slot.
@@ -125,16 +127,12 @@ struct Measured {
     delay: Figure,
     /// Attestations that a node did not submit, summed over the nodes.
     silent: usize,
-    /// The time of a raw `blst` signature during these slots.
-    signature_ms: f64,
-    /// The unavoidable cryptography of a slot, timed after the nodes have ended.
-    cryptography_ms: f64,
 }
 
-async fn measure(cluster: Cluster, slots: u64, is_fast: bool) -> Result<Measured> {
-    let settings = format!("[safety]\nfast_arithmetic = {is_fast}\n");
-    let running = Running::start_with(cluster, &settings, SECONDS_PER_SLOT).await?;
-    watch(&running.world, &running.nodes, running.first, slots).await
+async fn measure(cluster: Cluster, options: &Options) -> Result<Measured> {
+    let program = options.program.clone().map_or_else(capstan, Ok)?;
+    let running = Running::start_with(cluster, program, SECONDS_PER_SLOT).await?;
+    watch(&running.world, &running.nodes, running.first, options.slots).await
 }
 
 async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result<Measured> {
@@ -144,10 +142,7 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
     };
     let before = read()?;
     let mut memory = vec![0; nodes.len()];
-    let mut signature = SignatureTimer::new()?;
     for slot in 1..=slots {
-        tokio::time::sleep(IDLE_AT.saturating_sub(world.now()?.1)).await;
-        signature.sample(200);
         world.until(Slot(first.0 + slot)).await?;
         for (sum, node) in memory.iter_mut().zip(nodes) {
             *sum += node.memory_kib()?;
@@ -184,7 +179,5 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
         sent: Figure::of(sent.collect::<Result<_>>()?),
         delay: Figure::of(delays),
         silent: silent.sum(),
-        signature_ms: signature.time_ms(),
-        cryptography_ms: f64::NAN,
     })
 }

@@ -1,6 +1,7 @@
 //! Four nodes at work in a scripted world.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Result, ensure};
@@ -13,8 +14,8 @@ use super::beacon_node::World;
 use super::cluster::Cluster;
 use super::node::{Node, Site};
 use crate::commands::registry::chain::{Chain, Shape};
-use crate::commands::registry::client::{self, Pace};
-use crate::commands::support::unix_seconds;
+use crate::commands::registry::client;
+use crate::commands::support::{capstan, unix_seconds};
 
 /// The chain is this old, and some slots.
 const EPOCHS: u64 = 1_000;
@@ -36,11 +37,11 @@ pub struct Running {
 impl Running {
     /// Starts the world and the nodes, and waits until all are ready and connected.
     pub async fn start(cluster: Cluster) -> Result<Self> {
-        Self::start_with(cluster, "", SECONDS_PER_SLOT).await
+        Self::start_with(cluster, capstan()?, SECONDS_PER_SLOT).await
     }
 
-    /// As [`Self::start`], with further sections of the nodes' configuration and another slot length.
-    pub async fn start_with(cluster: Cluster, settings: &str, slot_seconds: u64) -> Result<Self> {
+    /// As [`Self::start`], with another program and slot length.
+    pub async fn start_with(cluster: Cluster, program: PathBuf, slot_seconds: u64) -> Result<Self> {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir()?;
@@ -56,8 +57,8 @@ impl Running {
         let shape = Shape { first: 1, head: HISTORY, full: 0, grows: true };
         let execution = Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now);
         let execution = Arc::new(execution.with_block_seconds(slot_seconds));
-        let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
-        let site = Site { settings: settings.to_owned(), slot_seconds, ..Site::new(folder.path(), url)? };
+        let url = client::serve(Arc::clone(&execution)).await?;
+        let site = Site { slot_seconds, ..Site::of(program, folder.path(), url) };
         site.write_network()?;
         let mut nodes: Vec<Node> = Vec::new();
         for (place, key) in cluster.operators.iter().enumerate() {

@@ -1,13 +1,10 @@
-//! An execution client that answers from memory, as slowly as it is told to.
+//! An execution client that answers from memory.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::Result;
 use axum::Router;
 use axum::body::Bytes;
-use axum::extract::State;
-use axum::response::IntoResponse;
 use axum::routing::post;
 use serde_json::Value;
 use test_support::execution::{self, JSON};
@@ -17,35 +14,13 @@ use url::Url;
 
 use super::chain::{CONTRACT, Chain, number_of};
 
-/// How long a client takes.
-#[derive(Clone, Copy, Default)]
-pub struct Pace {
-    /// For each request, of one call or of many.
-    pub request: Duration,
-    /// For each block whose logs or receipts are asked for by themselves.
-    pub block: Duration,
-}
-
 /// Serves until the runtime ends.
-pub async fn serve(chain: Arc<Chain>, pace: Pace) -> Result<Url> {
-    Ok(test_support::http::serve(Router::new().route("/", post(answer)).with_state((chain, pace)))
-        .await
-        .parse()?)
-}
-
-async fn answer(State((chain, pace)): State<(Arc<Chain>, Pace)>, body: Bytes) -> impl IntoResponse {
-    let mut time = pace.request;
-    let text = execution::answer(&serde_json::from_slice(&body).unwrap_or_default(), |method, parameters| {
-        // For these a client looks into the receipts of a block.
-        if method == "eth_getBlockReceipts" || parameters[0]["blockHash"].is_string() {
-            time = time.saturating_add(pace.block);
-        }
-        one(&chain, method, &parameters[0])
+pub async fn serve(chain: Arc<Chain>) -> Result<Url> {
+    let route = post(async move |body: Bytes| {
+        let request = serde_json::from_slice(&body).unwrap_or_default();
+        (JSON, execution::answer(&request, |method, parameters| one(&chain, method, &parameters[0])))
     });
-    if !time.is_zero() {
-        tokio::time::sleep(time).await;
-    }
-    (JSON, text)
+    Ok(test_support::http::serve(Router::new().route("/", route)).await.parse()?)
 }
 
 /// The answer to one call.

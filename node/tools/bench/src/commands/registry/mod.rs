@@ -8,7 +8,6 @@
 pub mod chain;
 pub mod client;
 pub mod corpus;
-pub mod first_start;
 pub mod node;
 
 use anyhow::{Context, Result, ensure};
@@ -23,7 +22,6 @@ use std::sync::Arc;
 use types::Root;
 
 use self::chain::{Chain, OPERATORS, Shape};
-use self::client::Pace;
 use self::corpus::Registration;
 use self::node::Node;
 use super::support::count_argument;
@@ -44,7 +42,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let runtime = tokio::runtime::Runtime::new()?;
     let head = u64::try_from(count)? / IN_A_BLOCK;
     let chain = Chain::new(Shape { first: 0, head, full: 0, grows: false }, &registrations)?;
-    let url = runtime.block_on(client::serve(Arc::new(chain), Pace::default()))?;
+    let url = runtime.block_on(client::serve(Arc::new(chain)))?;
     let replay = || {
         let read = runtime.block_on(async { Node::start(&url, 0)?.ready(head).await })?;
         ensure!(read == count, "{read} of {count} registrations were accepted");

@@ -54,11 +54,6 @@ impl Node {
         drop(statuses.wait_for(at_head).await?);
         Ok(self.registry.set().validators().len())
     }
-
-    /// The last block that was held against its header.
-    pub fn proven(&self) -> Option<u64> {
-        self.registry.completeness().borrow().proven
-    }
 }
 
 impl Drop for Node {

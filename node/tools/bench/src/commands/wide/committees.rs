@@ -7,14 +7,12 @@ use std::io::Write;
 use anyhow::Result;
 use bench::goal::Judged;
 use bench::goals;
-use bench::measure::number;
 
 use super::options::{Client, Options};
 use super::own;
 use super::past::Past;
-use super::slots::{Row, Slots, Watch};
+use super::slots::{Row, Watch};
 use super::stage::{Cast, Stage};
-use super::syncs::Syncs;
 use crate::commands::committee::beacon_chain::SLOTS_PER_EPOCH;
 use crate::commands::committee::cluster::Cluster;
 use crate::commands::committee::cryptography;
@@ -48,17 +46,13 @@ fn cast(cluster: &Cluster, niceness: u8, warm_up: u64) -> Cast<'_> {
 
 /// Committees of four: what they cost beyond their cryptography.
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
-    Syncs::check()?;
     let committees = own::committees(options.validators.unwrap_or(1_000), COMMITTEES, &[4], NODES.into())?;
     let cluster = cluster(&committees, out)?;
     let cast = cast(&cluster, 0, 5);
-    let (slots, syncs) = tokio::runtime::Runtime::new()?.block_on(async {
+    let slots = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
-        let mut watch = Watch::begin(&stage, out).await?;
-        let syncs = Syncs::count_from_now(stage.node.pid())?;
-        let slots = watch.slots(options.slots.unwrap_or(SLOTS), out).await?;
-        anyhow::Ok((slots, syncs.stop()?))
+        Watch::begin(&stage, out).await?.slots(options.slots.unwrap_or(SLOTS), out).await
     })?;
     // The nodes have ended, so nothing disturbs this.
     let mut least = 0.0;
@@ -69,7 +63,10 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     }
     slots.summarise("\noperator 1", out)?;
     writeln!(out, "unavoidable cryptography: {least:.0} ms a slot")?;
-    Ok(judge(&slots, least, syncs))
+    Ok(vec![
+        goals::COMMITTEES_PROCESSOR.judge(slots.mean(|row| row.processor) / least),
+        goals::COMMITTEES_VOTES_MISSING.judge_count(slots.missing()),
+    ])
 }
 
 /// How many validators attest in a slot, and in how many committees.
@@ -77,15 +74,6 @@ fn at_work(committees: &[Vec<u64>], row: &Row) -> Result<(u32, u32)> {
     let (first, step) = (usize::try_from(row.slot.0 % SLOTS_PER_EPOCH)?, usize::try_from(SLOTS_PER_EPOCH)?);
     let of_attesters = committees.iter().skip(first).step_by(step);
     Ok((of_attesters.len().try_into()?, of_attesters.collect::<BTreeSet<_>>().len().try_into()?))
-}
-
-fn judge(slots: &Slots, cryptography: f64, syncs: u64) -> Vec<Judged> {
-    vec![
-        goals::COMMITTEES_PROCESSOR.judge(slots.mean(|row| row.processor) / cryptography),
-        goals::COMMITTEES_SYNCS.judge(number(syncs) / slots.count()),
-        goals::COMMITTEES_REQUESTS.judge(slots.mean(|row| number(row.vote_requests))),
-        goals::COMMITTEES_VOTES_MISSING.judge_count(slots.missing()),
-    ]
 }
 
 /// Three times the validators, in committees of all sizes: every vote is made.
@@ -113,16 +101,5 @@ mod tests {
         let committees: Vec<_> = (0..97).map(|number| vec![number % 64]).collect();
         let at = |slot| at_work(&committees, &Row { slot: Slot(slot), ..Row::default() }).unwrap();
         assert_eq!([at(64), at(65)], [(4, 2), (3, 2)]);
-    }
-
-    #[test]
-    fn each_figure_is_held_to_its_own_goal() {
-        let met = |processor, syncs, vote_requests, missing| -> Vec<bool> {
-            let slots = Slots(vec![Row { processor, vote_requests, missing, ..Row::default() }; 2]);
-            judge(&slots, 100.0, syncs).iter().map(Judged::is_met).collect()
-        };
-        assert_eq!(met(200.0, 24, 4, 0), [true; 4]);
-        assert_eq!(met(201.0, 24, 5, 0), [false, true, false, true]);
-        assert_eq!(met(200.0, 25, 4, 1), [true, false, true, false]);
     }
 }

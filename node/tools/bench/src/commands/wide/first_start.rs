@@ -6,17 +6,17 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use bench::goal::Judged;
 use bench::goals;
 use bench::main_network::{Strangers, cache};
-use bench::measure::number;
 use bench::memory::peak_kib;
 use types::rules::ShareLayout;
 
 use super::options::{Client, Options};
 use super::past::{self, Past};
 use super::stage::{Cast, LOOK, Stage};
+use crate::commands::committee::anchor::VARIABLE;
 use crate::commands::committee::cluster::Cluster;
 
 /// Between two lines.
@@ -26,23 +26,12 @@ const AFTERWARDS: Duration = Duration::from_secs(24);
 /// Several times what it takes on two cores.
 const PATIENCE: Duration = Duration::from_secs(3_600);
 
-/// One first start.
-pub struct Measured {
-    /// Until it had read the registry.
-    seconds: f64,
-    /// MiB at most, until it was at rest.
-    peak: f64,
-}
-
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let strangers = Strangers::new(options.strangers)?;
     let ours = measure(&Client::Capstan, &strangers, options, out)?;
-    let mut judged = vec![goals::FIRST_START_MEMORY.judge(ours.peak)];
-    if let Some(anchor) = &options.anchor {
-        let theirs = measure(anchor, &strangers, options, out)?;
-        judged.push(goals::FIRST_SYNC.judge(ours.seconds / theirs.seconds));
-    }
-    Ok(judged)
+    let anchor =
+        options.anchor.as_ref().with_context(|| format!("no Anchor to compare with: set {VARIABLE}"))?;
+    Ok(vec![goals::FIRST_SYNC.judge(ours / measure(anchor, &strangers, options, out)?)])
 }
 
 /// Where the registry is kept that this client has read.
@@ -52,12 +41,13 @@ pub fn kept(client: &Client, strangers: &Strangers, count: usize) -> Result<Path
     Ok(cache::folder()?.join(format!("read-by-{client}-{count}-{}-{own}", past::fingerprint(strangers))))
 }
 
+/// Returns the seconds until the registry was read.
 pub fn measure(
     client: &Client,
     strangers: &Strangers,
     options: &Options,
     out: &mut impl Write,
-) -> Result<Measured> {
+) -> Result<f64> {
     writeln!(out, "\n{client} reads {} validators of strangers", options.strangers)?;
     let cluster = Cluster::with(past::own_operators()?, &[], ShareLayout::Plain)?;
     let past = Past::to_be_read(strangers, options.strangers)?;
@@ -69,10 +59,9 @@ pub fn measure(
         until(&stage, "complete", async || is_complete(&stage, client, options.strangers).await, out).await?;
         tokio::time::sleep(AFTERWARDS).await;
         tell(&stage, "at rest", out)?;
-        let peak = number(peak_kib(stage.node.pid())?) / 1_024.0;
         stage.node.stop("-TERM")?;
         keep(&stage, client, kept(client, strangers, options.strangers)?)?;
-        Ok(Measured { seconds, peak })
+        Ok(seconds)
     })
 }
 

@@ -19,7 +19,6 @@ mod scale;
 mod slots;
 mod stage;
 mod strangers;
-mod syncs;
 
 use std::io::Write;
 

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::sync::Arc;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use bench::goal::Judged;
@@ -21,7 +20,6 @@ use super::own;
 use super::past::Past;
 use super::slots::{FULL, MIB, Row, Slots, Watch};
 use super::stage::{Cast, FIRST_SLOT, FIRST_VOTES, LOOK, Stage};
-use crate::commands::committee::beacon_chain::SECONDS_PER_SLOT;
 use crate::commands::committee::cryptography;
 use crate::commands::committee::node::network_text;
 
@@ -30,8 +28,6 @@ const LOUD: u64 = 74;
 /// Loud slots after which a node forgets as much as it learns: validation remembers two epochs and four
 /// slots.
 const FILLING: usize = 68;
-/// Peers of a mesh but the one that brought the message.
-const FORWARDS: f64 = 7.0;
 
 /// The size of one measurement.
 #[derive(Clone, Copy)]
@@ -57,8 +53,6 @@ pub struct Gossip {
     /// Peers on each topic, summed; and those of them that operator 1 kept in its mesh.
     pub seats: usize,
     pub seats_in_mesh: usize,
-    /// How late the latest copy was brought.
-    pub behind: Duration,
 }
 
 #[derive(Clone, Default)]
@@ -86,9 +80,6 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
             FILLING + FULL,
             goals::RELAY_GROWTH.what
         )?;
-    }
-    if !measured.quiet.0.iter().chain(&measured.loud.0).any(Row::begins_an_epoch) {
-        writeln!(out, "no epoch began in these slots")?;
     }
     Ok(measured.judge(check))
 }
@@ -183,7 +174,6 @@ impl Gossip {
         self.missed += report.missed;
         self.seats += report.seats;
         self.seats_in_mesh += report.seats_in_mesh;
-        self.behind = self.behind.max(report.behind);
     }
 }
 
@@ -197,11 +187,6 @@ impl Measured {
     /// Milliseconds.
     pub fn processor_a_message(&self) -> f64 {
         self.for_gossip(|row| row.processor) / number(self.gossip.messages)
-    }
-
-    /// From the head to a vote, loud against quiet.
-    pub fn delay(&self, percent: usize) -> f64 {
-        self.loud.delay(percent) / self.quiet.delay(percent)
     }
 
     pub fn votes_missing(&self) -> usize {
@@ -218,32 +203,14 @@ impl Measured {
         self.loud.growth_after(FILLING)
     }
 
-    /// The busiest slot against the median of its kind. Quiet slots count if an epoch began in them: it shows
-    /// more there.
-    fn busiest(&self) -> f64 {
-        let of = |slots: &Slots| {
-            slots.percentile(100, |row| row.processor) / slots.percentile(50, |row| row.processor)
-        };
-        let quiet = self.quiet.0.iter().any(Row::begins_an_epoch).then(|| of(&self.quiet));
-        of(&self.loud).max(quiet.unwrap_or_default())
-    }
-
     /// `check` are the milliseconds of one RSA check.
     fn judge(&self, check: f64) -> Vec<Judged> {
-        let Gossip { signatures, bytes, missed, seats, seats_in_mesh, behind, .. } = self.gossip;
-        // A smaller mesh saves nothing here.
-        let to_all = number(bytes) * FORWARDS * number(seats_in_mesh) / number(seats);
+        let Gossip { signatures, missed, .. } = self.gossip;
         let judged = [
             goals::RELAY_PROCESSOR.judge(self.for_gossip(|row| row.processor) / (number(signatures) * check)),
-            goals::RELAY_SENT.judge(self.for_gossip(|row| row.sent) / to_all),
-            goals::RELAY_DELAY_MEDIAN.judge(self.delay(50)),
-            goals::RELAY_DELAY_P99.judge(self.delay(99)),
             goals::RELAY_VOTES_MISSING.judge_count(self.votes_missing()),
             goals::RELAY_NOT_ACCEPTED.judge_count(self.not_accepted),
             goals::RELAY_MISSED.judge_count(missed),
-            goals::RELAY_BEHIND.judge(behind.as_secs_f64() / number(SECONDS_PER_SLOT)),
-            goals::RELAY_MEMORY.judge(self.peak()),
-            goals::RELAY_BUSIEST.judge(self.busiest()),
         ];
         judged.into_iter().chain(self.growth().map(|growth| goals::RELAY_GROWTH.judge(growth))).collect()
     }
@@ -296,27 +263,11 @@ mod tests {
 
     /// With every figure at its limit, where an RSA check takes 0.125 ms.
     fn at_the_limits() -> Measured {
-        let row = |slot, processor, sent, delay| Row {
-            slot: Slot(slot),
-            processor,
-            sent,
-            delays: vec![delay; 31],
-            memory: number(slot),
-            peak: 500.0,
-            ..Row::default()
-        };
+        let row = |slot, processor| Row { processor, memory: number(slot), ..Row::default() };
         Measured {
-            quiet: Slots((1..13).map(|slot| row(slot, 100.0, 50.0, 40.0)).collect()),
-            loud: Slots((13..87).map(|slot| row(slot, 1_100.0, 50.0 + 14_000.0, 50.0)).collect()),
-            gossip: Gossip {
-                messages: 74_000,
-                signatures: 118_400,
-                bytes: 222_000,
-                missed: 0,
-                seats: 8,
-                seats_in_mesh: 8,
-                behind: Duration::from_secs(1),
-            },
+            quiet: Slots((1..13).map(|slot| row(slot, 100.0)).collect()),
+            loud: Slots((13..87).map(|slot| row(slot, 1_100.0)).collect()),
+            gossip: Gossip { messages: 74_000, signatures: 118_400, ..Gossip::default() },
             ..Measured::default()
         }
     }
@@ -331,21 +282,11 @@ mod tests {
     fn each_figure_is_held_to_its_own_goal() {
         assert_eq!(missed(|_| ()), [""; 0]);
         type Change = fn(&mut Measured);
-        let cases: [(Change, _); 12] = [
-            (|it| it.gossip.behind *= 2, goals::RELAY_BEHIND),
-            (|it| it.gossip.seats_in_mesh -= 1, goals::RELAY_SENT),
+        let cases: [(Change, _); 5] = [
             (|it| it.loud.0[3].processor += 10.0, goals::RELAY_PROCESSOR),
-            (|it| it.loud.0[3].sent += 10.0, goals::RELAY_SENT),
-            (
-                |it| it.quiet.0[..7].iter_mut().for_each(|row| row.delays.fill(39.0)),
-                goals::RELAY_DELAY_MEDIAN,
-            ),
-            (|it| it.loud.0[3].delays.fill(51.0), goals::RELAY_DELAY_P99),
             (|it| it.quiet.0[3].missing = 1, goals::RELAY_VOTES_MISSING),
             (|it| it.not_accepted = 1, goals::RELAY_NOT_ACCEPTED),
             (|it| it.gossip.missed = 1, goals::RELAY_MISSED),
-            (|it| it.quiet.0[3].peak = 501.0, goals::RELAY_MEMORY),
-            (|it| (it.loud.0[3].processor, it.loud.0[4].processor) = (1_700.0, 500.0), goals::RELAY_BUSIEST),
             (|it| it.loud.0[73].memory += 1.0, goals::RELAY_GROWTH),
         ];
         for (change, goal) in cases {

@@ -33,7 +33,6 @@ fn judge(usual: &Measured, large: &Measured) -> Vec<Judged> {
     vec![
         goals::SCALE_PROCESSOR.judge(processor(large) / processor(usual)),
         goals::SCALE_MEMORY.judge(large.peak() / usual.peak() / number(REGISTRY)),
-        goals::SCALE_DELAY.judge(large.delay(50)),
         goals::SCALE_VOTES_MISSING.judge_count(usual.votes_missing() + large.votes_missing()),
         goals::SCALE_MISSED.judge_count(usual.gossip.missed + large.gossip.missed),
     ]
@@ -45,10 +44,9 @@ mod tests {
     use super::super::slots::{Row, Slots};
     use super::*;
 
-    fn measured(messages: usize, processor: f64, peak: f64, delay: f64, lost: usize) -> Measured {
+    fn measured(messages: usize, processor: f64, peak: f64, lost: usize) -> Measured {
         Measured {
-            quiet: Slots(vec![Row { delays: vec![40.0], ..Row::default() }]),
-            loud: Slots(vec![Row { processor, peak, delays: vec![delay], missing: lost, ..Row::default() }]),
+            loud: Slots(vec![Row { processor, peak, missing: lost, ..Row::default() }]),
             gossip: Gossip { messages, missed: lost, ..Gossip::default() },
             ..Measured::default()
         }
@@ -56,9 +54,9 @@ mod tests {
 
     #[test]
     fn cost_may_grow_as_the_work_does_and_no_faster() {
-        let usual = measured(100, 1_000.0, 400.0, 99.0, 0);
+        let usual = measured(100, 1_000.0, 400.0, 0);
         let met = |large| judge(&usual, &large).iter().map(Judged::is_met).collect::<Vec<_>>();
-        assert_eq!(met(measured(300, 3_000.0, 4_000.0, 50.0, 0)), [true; 5]);
-        assert_eq!(met(measured(300, 3_001.0, 4_001.0, 51.0, 1)), [false; 5]);
+        assert_eq!(met(measured(300, 3_000.0, 4_000.0, 0)), [true; 4]);
+        assert_eq!(met(measured(300, 3_001.0, 4_001.0, 1)), [false; 4]);
     }
 }

@@ -30,7 +30,6 @@ pub struct Row {
     pub peak: f64,
     /// Bytes to peers; not a number if a connection has taken its count with it.
     pub sent: f64,
-    pub vote_requests: usize,
     /// Milliseconds from the head to each vote that came in the slot.
     pub delays: Vec<f64>,
     /// Votes that did not.
@@ -101,7 +100,6 @@ impl<'a> Watch<'a> {
             memory: number(now.memory_kib) / 1_024.0,
             peak: number(now.peak_kib) / 1_024.0,
             sent: now.sent.checked_sub(before.sent).map_or(f64::NAN, number),
-            vote_requests: now.beacon.vote_requests - before.beacon.vote_requests,
             delays: votes.values().map(|delay| delay.as_secs_f64() * 1e3).collect(),
             missing: due.saturating_sub(votes.len()),
             threads: now.threads_since(&before),

@@ -20,7 +20,7 @@ use crate::commands::committee::beacon_node::World;
 use crate::commands::committee::cluster::Cluster;
 use crate::commands::committee::node::{Node, Site};
 use crate::commands::registry::chain::{Chain, Log, Shape};
-use crate::commands::registry::client::{self, Pace};
+use crate::commands::registry::client;
 use crate::commands::support::unix_seconds;
 
 /// The first slot with votes: new shares sign from the next epoch on. It is not measured, as all is done for
@@ -113,7 +113,7 @@ impl Stage {
         tokio::spawn(Arc::clone(&world).produce_blocks());
         let known_operators = if past.is_forked { cluster.operators.len() } else { 0 };
         let execution = chain(std::mem::take(&mut past.logs), &cluster.logs[known_operators..], now, seconds);
-        let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
+        let url = client::serve(Arc::clone(&execution)).await?;
 
         let mut site = Site::new(folder.path(), url)?;
         site.fork = options.fork;
@@ -136,7 +136,7 @@ impl Stage {
         site.niceness = niceness;
         if past.is_forked {
             let own_logs = chain(BTreeMap::new(), &cluster.logs, now, seconds);
-            site.execution = client::serve(own_logs, Pace::default()).await?;
+            site.execution = client::serve(own_logs).await?;
         }
         let mut others = Vec::<Node>::new();
         for (place, key) in (1..).zip(other_keys) {

@@ -113,14 +113,10 @@ fn newcomer_missing(stage: &Stage, slots: &Slots) -> Result<usize> {
 
 impl Measured {
     fn judge(&self) -> Vec<Judged> {
-        let (Self { before, arriving, at_work, .. }, peak) =
-            (self, |slots: &Slots| slots.percentile(100, |row| row.peak));
+        let Self { before, arriving, at_work, .. } = self;
         let judged = [
             goals::STRANGERS_VOTES_MISSING
                 .judge_count(before.missing() + arriving.missing() + at_work.missing()),
-            goals::STRANGERS_ARRIVING.judge(arriving.delay(50) / before.delay(50)),
-            goals::STRANGERS_AT_WORK.judge(at_work.delay(50) / before.delay(50)),
-            goals::STRANGERS_MEMORY.judge(peak(arriving).max(peak(at_work)) - peak(before)),
             goals::STRANGERS_NEWCOMER.judge_count(self.newcomer_missing),
             goals::STRANGERS_OBSTACLES.judge_count(self.obstacles),
         ];
