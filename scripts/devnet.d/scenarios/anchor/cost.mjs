@@ -13,8 +13,8 @@ import { ANCHORS, CAPSTANS, forkEpochOf, nameOf } from "./plan.mjs";
 
 const PROCESSOR_TARGET = { client: "Anchor", most: 0.33 };
 const SETTLING_SLOTS = 3;
-/** Anchor 1.5 then logs no more than Capstan does. */
-const NO_DEBUG_LOG = { "logfile-max-number": 0 };
+/** Anchor 1.5 has three debug logs. Without them it logs no more than Capstan does. */
+const NO_DEBUG_LOG = { "logfile-max-number": 0, "libp2p-log-level": "info", "discv5-log-level": "info" };
 
 /**
  * @param {Network} net

@@ -21,7 +21,9 @@
 //! Glamsterdam on at its half.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
+use crypto::bls::{self, SecretKey};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use types::{
@@ -138,6 +140,12 @@ const JITTER: u64 = 60;
 const STEP: u64 = 80;
 /// Milliseconds in which an operator signs for one validator.
 const SIGNING: u64 = 2;
+
+/// No node verifies the partial signatures that it only relays, but Anchor 1.5 rejects one that is no point of
+/// the curve.
+static ANY_SIGNATURE: LazyLock<SignatureBytes> = LazyLock::new(|| {
+    SecretKey::from_be_bytes(&[7; 32]).map(|key| bls::sign(&key, Root::ZERO)).unwrap_or_default()
+});
 
 /// All messages of a slot, in an order in which they may come.
 ///
@@ -356,11 +364,10 @@ impl Builder<'_> {
         for operator in &self.committee.operators {
             let mut entries = Vec::with_capacity(validators.len());
             for index in validators {
-                let (mut signature, mut root) = (SignatureBytes([0; 96]), Root::ZERO);
-                self.rng.fill_bytes(&mut signature.0);
+                let mut root = Root::ZERO;
                 self.rng.fill_bytes(&mut root.0);
                 entries.push(PartialSignatureMessage {
-                    partial_signature: signature,
+                    partial_signature: *ANY_SIGNATURE,
                     signing_root: root,
                     signer: *operator,
                     validator_index: *index,

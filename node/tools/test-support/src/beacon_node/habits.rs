@@ -171,7 +171,8 @@ impl FakeNode {
         self.tell("chain_reorg", &reorg);
     }
 
-    fn tell(&self, topic: &str, data: &Value) {
+    /// Sends an event on the streams that have asked for its topic.
+    pub fn tell(&self, topic: &str, data: &Value) {
         let text = format!("event: {topic}\ndata: {data}\n\n");
         for stream in &self.script().streams {
             if stream.topics.iter().any(|asked| asked == topic) {

@@ -41,7 +41,7 @@ pub struct Anchor {
 }
 
 impl Anchor {
-    /// Only the network, addresses and files differ from its defaults, and it writes no debug log.
+    /// Only the network, addresses and files differ from its defaults, and it writes none of its three debug logs.
     pub async fn start(
         program: &Path,
         site: &Site,
@@ -64,6 +64,8 @@ impl Anchor {
             ("--data-dir", "data".to_owned()),
             ("--key-file", "operator.txt".to_owned()),
             ("--logfile-max-number", "0".to_owned()),
+            ("--libp2p-log-level", "info".to_owned()),
+            ("--discv5-log-level", "info".to_owned()),
             ("--beacon-nodes", clients.beacon.to_string()),
             ("--execution-rpc", http),
             ("--execution-ws", websocket),

@@ -15,6 +15,7 @@ use url::Url;
 use super::beacon_chain::{
     BeaconChain, COMMITTEES, FIRST_INDEX, GLOAS_EPOCH, MEMBERS, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
+use super::blocks;
 
 /// The part of its slot after which a block becomes the head: 1.5 s of 12 s, about as late as on the main
 /// network.
@@ -117,7 +118,7 @@ impl World {
                 let root = self.chain.propose(slot)?;
                 self.records().announced.insert(slot, Instant::now());
                 for node in self.nodes.lock().iter() {
-                    node.offer_event(&head_event(slot, root));
+                    node.tell("head", &head_event(slot, root));
                 }
             }
             let (_, into) = self.now()?;
@@ -183,8 +184,8 @@ const ROUTES: [Route; 28] = [
     (mock::PATH_PTC_DUTIES, nobody),
     ("/eth/v1/validator/duties/attester/", attesters),
     ("/eth/v1/validator/duties/sync/", nobody),
-    ("/eth/v1/validator/duties/proposer/", nobody),
-    ("/eth/v2/validator/duties/proposer/", nobody),
+    ("/eth/v1/validator/duties/proposer/", proposers),
+    ("/eth/v2/validator/duties/proposer/", proposers),
     ("/eth/v1/validator/liveness/", liveness),
     (mock::PATH_DATA, |asked| data(&json!(asked.world.chain.data(Slot(asked.query("slot")))))),
     ("/eth/v2/validator/aggregate_attestation", aggregate),
@@ -315,14 +316,13 @@ fn block(asked: &Asked<'_>) -> Answer {
     asked.world.chain.block(asked.last()).map_or(NOT_FOUND, |(_, ssz)| in_ssz(asked, ssz))
 }
 
-fn head_event(slot: Slot, root: Root) -> String {
+fn head_event(slot: Slot, root: Root) -> Value {
     let epoch = slot.0 / SLOTS_PER_EPOCH;
-    let data = json!({
+    json!({
         "slot": slot.to_string(), "block": root, "state": Root::ZERO, "epoch_transition": slot.0.is_multiple_of(SLOTS_PER_EPOCH),
         "previous_duty_dependent_root": checkpoint(epoch.saturating_sub(1)).root,
         "current_duty_dependent_root": checkpoint(epoch).root, "execution_optimistic": false
-    });
-    format!("event: head\ndata: {data}\n\n")
+    })
 }
 
 fn attesters(asked: &Asked<'_>) -> Answer {
@@ -352,7 +352,17 @@ fn duties(asked: &Asked<'_>, data: &Value) -> Answer {
     )
 }
 
-/// Of a million validators the cluster's hardly ever propose or sit in the sync committee.
+/// Of a million validators the cluster's hardly ever propose.
+fn proposers(asked: &Asked<'_>) -> Answer {
+    let first = asked.last::<u64>().saturating_mul(SLOTS_PER_EPOCH);
+    let duty = |slot: u64| {
+        let index = blocks::proposer_of(Slot(slot));
+        json!({"pubkey": PublicKeyBytes([0xaa; 48]), "validator_index": index.0.to_string(), "slot": slot.to_string()})
+    };
+    duties(asked, &(first..first.saturating_add(SLOTS_PER_EPOCH)).map(duty).collect())
+}
+
+/// Nor do they sit in the sync committee, or attest to payloads.
 fn nobody(asked: &Asked<'_>) -> Answer {
     duties(asked, &json!([]))
 }

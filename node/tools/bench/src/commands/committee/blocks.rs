@@ -16,7 +16,7 @@ use types::list::{ByteList, List};
 use types::progressive::{ProgressiveBits, ProgressiveList};
 use types::{Address, Encode, Mainnet, Root, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
-use super::beacon_chain::{FIRST_INDEX, root_of};
+use super::beacon_chain::{FIRST_INDEX, SLOTS_PER_EPOCH, root_of};
 
 type Attestations = Vec<AttestationElectra<Mainnet>>;
 
@@ -97,6 +97,11 @@ pub fn of_gloas(slot: Slot, parent: Root, attestations: Attestations) -> Result<
     Ok((block.message.tree_hash_root(), block.as_ssz_bytes()))
 }
 
+/// A validator that no SSV operator has.
+pub const fn proposer_of(slot: Slot) -> ValidatorIndex {
+    ValidatorIndex(FIRST_INDEX - 1 - slot.0 % SLOTS_PER_EPOCH)
+}
+
 fn in_gloas(attestation: AttestationElectra<Mainnet>) -> AttestationGloas<Mainnet> {
     let AttestationElectra { aggregation_bits, data, signature, committee_bits } = attestation;
     AttestationGloas { aggregation_bits: ProgressiveBits(aggregation_bits), data, signature, committee_bits }
@@ -114,7 +119,7 @@ fn signed<B: types::beacon::block::body::BlockBody>(
     parent_root: Root,
     body: B,
 ) -> SignedBeaconBlock<B> {
-    let proposer_index = ValidatorIndex(slot.0 % FIRST_INDEX);
+    let proposer_index = proposer_of(slot);
     let message = BeaconBlock { slot, proposer_index, parent_root, state_root: Root::ZERO, body };
     SignedBeaconBlock { message, signature: SignatureBytes::default() }
 }

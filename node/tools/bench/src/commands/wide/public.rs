@@ -37,6 +37,8 @@ const WARM_UP: u64 = 6;
 const QUIET: u64 = 4;
 /// After 68 of them, both programs forget as many messages as they learn.
 const LOUD: u64 = 72;
+/// Of the scripted peers. A full mesh is cut down to eight, among which are the nodes of the committees.
+const LEAST_IN_MESH: f64 = 0.5;
 /// Between two looks at a node that starts again, and how long it may take.
 const RESTART_LOOK: Duration = Duration::from_millis(50);
 const RESTART_PATIENCE: Duration = Duration::from_secs(300);
@@ -71,6 +73,10 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     if let Some(anchor) = &options.anchor {
         let theirs = work.measure(anchor, options, out)?;
         writeln!(out, "\nCapstan: {ours}\nAnchor:  {theirs}")?;
+        ensure!(
+            ours.has_carried_the_load() && theirs.has_carried_the_load(),
+            "a program has dropped duties, messages or peers: these cores need fewer --strangers and --validators"
+        );
         judged.extend(ours.against(&theirs));
     }
     Ok(judged)
@@ -198,6 +204,16 @@ impl Measured {
         percentile(&self.first_messages, percent)
     }
 
+    /// The part of the scripted peers that it kept in its meshes.
+    fn in_mesh(&self) -> f64 {
+        number(self.gossip.seats_in_mesh) / number(self.gossip.seats)
+    }
+
+    /// A program that falls behind does less work, and its figures say nothing.
+    fn has_carried_the_load(&self) -> bool {
+        self.slots.missing() == 0 && self.gossip.missed == 0 && self.in_mesh() >= LEAST_IN_MESH
+    }
+
     fn against(&self, anchor: &Self) -> [Judged; 6] {
         [
             goals::PUBLIC_PROCESSOR.judge(self.processor() / anchor.processor()),
@@ -212,7 +228,7 @@ impl Measured {
 
 impl std::fmt::Display for Measured {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Gossip { messages, missed, seats, seats_in_mesh, .. } = self.gossip;
+        let Gossip { messages, missed, .. } = self.gossip;
         write!(
             f,
             "{:.0} ms and {:.1} MiB sent a slot, {:.0} MiB; ",
@@ -227,7 +243,7 @@ impl std::fmt::Display for Measured {
             self.first_message(99)
         )?;
         write!(f, "restart {:.2} s; {} attestations missing; ", self.restart_seconds, self.slots.missing())?;
-        let in_mesh = number(seats_in_mesh) / number(seats) * 100.0;
+        let in_mesh = self.in_mesh() * 100.0;
         write!(f, "{missed} of {messages} messages not relayed; {in_mesh:.0} % of the peers in its meshes")
     }
 }

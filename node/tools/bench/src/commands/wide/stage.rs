@@ -137,6 +137,8 @@ impl Stage {
         if past.is_forked {
             let own_logs = chain(BTreeMap::new(), &cluster.logs, now, seconds);
             site.execution = client::serve(own_logs).await?;
+            // That check takes a second peer id, and Anchor 1.5 distrusts more than ten on one address.
+            "[safety]\ndetect_duplicate_instance = false\n".clone_into(&mut site.settings);
         }
         let mut others = Vec::<Node>::new();
         for (place, key) in (1..).zip(other_keys) {
@@ -199,6 +201,8 @@ impl Stage {
     /// Stops operator 1, and starts it again.
     pub fn restart(&mut self) -> Result<()> {
         self.node.stop("-TERM")?;
+        let folder = self.site.folder.join(OWN_FOLDER);
+        std::fs::rename(folder.join("log"), folder.join("log.before-restart"))?;
         self.started = Instant::now();
         self.node.process =
             self.anchor.as_ref().map_or_else(|| self.site.launch(OWN_FOLDER), Anchor::launch)?;

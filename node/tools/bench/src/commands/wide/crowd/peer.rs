@@ -63,8 +63,8 @@ impl Peer {
         self.topics().for_each(|topic| subnets.insert(topic.subnet));
         let fork = self.setting.topics.first().context("no topics")?.fork;
         let domain = self.setting.rules.forks.domain(fork).context("the network lacks the topics' fork")?;
-        let metadata = json!({"NodeVersion": "crowd", "Subnets": subnets.to_hex()}).to_string();
-        let info = json!({"Entries": ["", hex::encode_prefixed(domain.0), metadata]}).to_string();
+        let metadata = json!({"NodeVersion": "crowd", "ExecutionNode": "", "ConsensusNode": "", "Subnets": subnets.to_hex()});
+        let info = json!({"Entries": ["", hex::encode_prefixed(domain.0), metadata.to_string()]}).to_string();
         let envelope =
             SignedEnvelope::new(key, "ssv".to_owned(), b"ssv/nodeinfo".to_vec(), info.into_bytes())?;
         line::propose(&mut stream, HANDSHAKE).await?;
