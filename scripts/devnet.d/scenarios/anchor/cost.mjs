@@ -30,8 +30,8 @@ export async function runAnchorCost(net) {
   const { report } = net;
   const epoch = forkEpochOf(net.plan) + 1;
   const window = windowOf(epoch);
-  const times = await timeSlots(net, window);
-  const seats = await seatsIn(net, epoch);
+  // The beacon node tells an epoch's seats only while it lasts.
+  const [times, seats] = await Promise.all([timeSlots(net, window), net.reach(window.from + 1).then(() => seatsIn(net, epoch))]);
   await net.reach(window.to + SETTLING_SLOTS);
 
   report.section(`both do all the work, ${span(window)}`);
