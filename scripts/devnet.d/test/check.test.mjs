@@ -158,6 +158,19 @@ test("assigned duties are votes once and sync messages in every slot", () => {
   assert.ok(!balances({ scheduled: 10, submitted: 7, failed: 1, running: 1 }));
 });
 
+test("two that look at the chain at once read every block, and each once", async () => {
+  const evidence = new Evidence({ beaconUrl: "http://unused", recorderLog: "unused", plan: { operators: [], beacons: [] } });
+  const asked = [];
+  const versionedBlock = async (slot) => {
+    asked.push(slot);
+    return { message: { slot, body: { attestations: [] } } };
+  };
+  evidence.beacon = { headSlot: async () => 4, currentSlot: async () => 4, finality: async () => ({}), versionedBlock };
+  await Promise.all([evidence.refresh(), evidence.refresh()]);
+  assert.deepEqual(asked, [1, 2, 3, 4]);
+  assert.deepEqual([...evidence.blocks.keys()], [1, 2, 3, 4]);
+});
+
 const rowIn = (slot, outcome, role = "attester") => ({ slot, outcome, role, validator_index: 1 });
 const totals = (submitted, failed, running) => ({ scheduled: submitted + failed + running, submitted, failed, running, not_selected: 0 });
 

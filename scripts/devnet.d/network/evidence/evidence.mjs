@@ -16,6 +16,8 @@ export class Evidence {
   /** @type {{ operator: number, node: string, tail: Tail<ProxyLine> }[]} */
   #proxies;
   #nextSlot = 1;
+  /** @type {Promise<unknown>} */
+  #refreshing = Promise.resolve();
   /** @type {Block[]} */
   #waiting = [];
   committees = new Committees();
@@ -63,7 +65,14 @@ export class Evidence {
   }
 
   /** Reads what is new, up to the head of the beacon node; returns where the chain is. */
-  async refresh() {
+  refresh() {
+    // One at a time: two would read one block twice, and skip the next.
+    const done = this.#refreshing.then(() => this.#readNews());
+    this.#refreshing = done.catch(() => undefined);
+    return done;
+  }
+
+  async #readNews() {
     for (const entry of this.#recorder.read()) this.observe(entry);
     for (const { operator, node, tail } of this.#proxies) for (const entry of tail.read()) valueAt(this.traffic, operator).add(entry, node);
     const headSlot = await this.beacon.headSlot();
