@@ -46,6 +46,7 @@ pub(crate) mod resubmit;
 pub(crate) mod routes;
 pub(crate) mod signing;
 pub(crate) mod submit;
+pub(crate) mod submitters;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

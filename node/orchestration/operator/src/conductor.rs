@@ -25,11 +25,12 @@ use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
-use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
+use crate::committee::context::{Context, start_signing_batcher};
 use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::routes::Mailboxes;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::DutySigner;
+use crate::committee::submitters::Submitters;
 use crate::drops::DropCounters;
 use crate::intake::GossipProcessor;
 use crate::intake::duplicate_search::DuplicateSearcher;
@@ -321,7 +322,6 @@ fn build_shared_context(
         doppelganger.clone(),
     );
     let signer = DutySigner::new(guards, identity.is_local().then(|| pool.clone()));
-    let (aggregates, contributions, registering) = start_submission_batchers(beacon, clock.times());
     let batch_delay = clock.times().deferred_batch();
     let worker = RecombineWorker::new(pool.clone());
     let batch_waits = BatchDelays::new(clock.times());
@@ -351,9 +351,7 @@ fn build_shared_context(
         registrations: RegistrationCache::default(),
         preferences: PreferencesCache::from_records(&earlier),
         authorisations: BuilderAuthorisations::default(),
-        aggregates,
-        contributions,
-        registering,
+        submitters: Submitters::start(beacon, clock.times()),
         aggregate_requests: SingleFlight::default(),
         contribution_requests: SingleFlight::default(),
         payload_data_requests: SingleFlight::default(),

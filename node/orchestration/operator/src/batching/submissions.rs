@@ -15,15 +15,15 @@ use types::BeaconFork;
 use super::slot_batcher::PendingRequest;
 use super::{QUEUE_CAPACITY, collect_batch};
 
-/// The submitted items (aggregates, contributions or registrations) that no beacon node accepted, each with
+/// The submitted items that no beacon node accepted, each with
 /// its index in the submission.
 pub(crate) type Refused = Vec<ItemFailure>;
 
-/// One duty's submission: its signed aggregates, contributions or registrations, their fork, and the channel
+/// One duty's submission: its signed objects, their fork, and the channel
 /// for the beacon node's response.
 type Request<T> = PendingRequest<(BeaconFork, Vec<T>), Result<Refused, BeaconError>>;
 
-/// A handle to a task that submits signed aggregates, contributions or validator registrations (`T`) to the
+/// A handle to a task that submits signed objects of one kind (`T`) to the
 /// beacon nodes in batches.
 pub(crate) struct BatchSubmitter<T> {
     call: Call,

@@ -5,17 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use beacon::{BeaconError, BeaconNodes, Call};
+use beacon::{BeaconError, BeaconNodes};
 use duty::FailureReason;
 use network::{NetworkHandle, Topic};
-use types::beacon::{AnyContribution, SignedAggregate, SignedContribution, SignedValidatorRegistration};
-use types::rules::Timetable;
+use types::beacon::AnyContribution;
 use types::{CommitteeId, CommitteeIndex, PublicKeyBytes, Root, Slot, SubnetId};
 
 use crate::batching::batcher::Batcher;
-use crate::batching::retry::Retry;
 use crate::batching::single_flight::SingleFlight;
-use crate::batching::submissions::{BatchSubmitter, Refused};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::AttestationBatchers;
 use crate::committee::attestations::data::AttestationDataCache;
@@ -27,6 +24,7 @@ use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::signing::recombiner::Recombiner;
 use crate::committee::signing::signer::{DutySigner, SignJob, SignResult};
+use crate::committee::submitters::Submitters;
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -54,7 +52,7 @@ pub(crate) struct Context {
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
     pub signer: DutySigner,
-    /// Signs selection proofs and validator registrations in batches.
+    /// Signs selection proofs, payload attestations and validator registrations in batches.
     pub signing: Batcher<SignJob, Vec<SignResult>>,
     /// The batchers in which all committees sign, recombine and submit their attestations and sync committee
     /// messages together.
@@ -73,9 +71,7 @@ pub(crate) struct Context {
     pub registrations: RegistrationCache,
     pub preferences: PreferencesCache,
     pub authorisations: BuilderAuthorisations,
-    pub aggregates: BatchSubmitter<SignedAggregate>,
-    pub contributions: BatchSubmitter<SignedContribution>,
-    pub registering: BatchSubmitter<SignedValidatorRegistration>,
+    pub submitters: Submitters,
     /// Shares one aggregate request among all aggregators of a beacon committee.
     pub aggregate_requests: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
     pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
@@ -149,48 +145,7 @@ impl Context {
     }
 }
 
-/// Starts the tasks that submit aggregates, contributions and validator registrations in batches.
-pub(crate) fn start_submission_batchers(
-    beacon: &BeaconNodes,
-    times: Timetable,
-) -> (
-    BatchSubmitter<SignedAggregate>,
-    BatchSubmitter<SignedContribution>,
-    BatchSubmitter<SignedValidatorRegistration>,
-) {
-    let window = times.aggregate_batch();
-    let nodes = beacon.clone();
-    let aggregates = BatchSubmitter::start(Call::SubmitAggregates, window, move |fork, all: Vec<_>| {
-        let nodes = nodes.clone();
-        async move { nodes.submit_aggregates(fork, &all).await.map(|done| done.refused) }
-    });
-    let nodes = beacon.clone();
-    let contributions = BatchSubmitter::start(Call::SubmitContributions, window, move |_, all: Vec<_>| {
-        let nodes = nodes.clone();
-        async move { nodes.submit_contributions(&all).await.map(|done| done.refused) }
-    });
-    let nodes = beacon.clone();
-    let window = times.registration_batch();
-    let registrations = BatchSubmitter::start(Call::RegisterValidators, window, move |_, all| {
-        register(nodes.clone(), times, all)
-    });
-    (aggregates, contributions, registrations)
-}
-
-/// Submits a batch of registrations, and again for up to two slots after a failure that may pass.
-async fn register(
-    beacon: BeaconNodes,
-    times: Timetable,
-    registrations: Vec<SignedValidatorRegistration>,
-) -> Result<Refused, BeaconError> {
-    let is_final = |answer: &Result<Refused, BeaconError>| {
-        answer.as_ref().err().is_none_or(|error| error.is_final() || error.is_without_relay())
-    };
-    let retry = Retry::every(times.registration_retry_pause(), times.slot().saturating_mul(2));
-    retry.run(|| beacon.register_validators(&registrations), is_final).await
-}
-
-/// Starts the task that signs selection proofs and registrations in batches.
+/// Starts the task that signs what can be deferred, in batches.
 pub(crate) fn start_signing_batcher(
     signer: &DutySigner,
     window: Duration,

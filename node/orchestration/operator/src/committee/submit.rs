@@ -134,17 +134,14 @@ async fn submit_objects(
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
-        let send = |some| context.aggregates.submit(fork, some);
+        let send = |some| context.submitters.aggregates.submit(fork, some);
         return submit_within_slot(&context.clock, slot, &aggregates, send).await;
     }
     if !registrations.is_empty() {
-        return context.registering.submit(fork, registrations).await;
+        return context.submitters.registrations.submit(fork, registrations).await;
     }
     if !payload_attestations.is_empty() {
-        let beacon = &context.beacon;
-        let send = |some: Vec<_>| async move {
-            beacon.submit_payload_attestations(&some).await.map(|done| done.refused)
-        };
+        let send = |some| context.submitters.payload_attestations.submit(fork, some);
         return submit_within_slot(&context.clock, slot, &payload_attestations, send).await;
     }
     if !preferences.is_empty() {
@@ -160,7 +157,7 @@ async fn submit_objects(
         return done;
     }
     if !contributions.is_empty() {
-        let send = |some| context.contributions.submit(fork, some);
+        let send = |some| context.submitters.contributions.submit(fork, some);
         return submit_within_slot(&context.clock, slot, &contributions, send).await;
     }
     Ok(Refused::new())

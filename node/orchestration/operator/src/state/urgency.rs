@@ -26,7 +26,8 @@ pub(crate) enum Pace {
     Now,
     /// Until the attestations are done. A missed aggregate, for example, costs its validator nothing.
     Soon,
-    /// A few hundred milliseconds, to share a batch. Selection proofs start seconds before they are needed.
+    /// A few hundred milliseconds, to share a batch. Selection proofs and payload attestations start seconds
+    /// before they are needed.
     Deferrable,
 }
 
@@ -44,12 +45,12 @@ impl Urgency {
         use RunnerRole as R;
         let deferrable_if = |can_wait| if can_wait { Pace::Deferrable } else { Pace::Soon };
         let pace = match role {
-            R::Committee | R::Proposer | R::PayloadAttester => Pace::Now,
+            R::Committee | R::Proposer => Pace::Now,
             _ if work == Work::Resend => Pace::Deferrable,
             R::Aggregator | R::SyncCommitteeContribution | R::AggregatorCommittee => {
                 deferrable_if(work == Work::Signatures(Stage::Pre))
             }
-            R::ValidatorRegistration => deferrable_if(work != Work::Other),
+            R::ValidatorRegistration | R::PayloadAttester => deferrable_if(work != Work::Other),
             R::VoluntaryExit | R::ProposerPreferences | R::Other(_) => Pace::Soon,
         };
         Self { pace, rank: if role == R::Proposer { PriorityTier::Established } else { rank } }
@@ -96,7 +97,7 @@ mod tests {
         for (role, paces, rank) in [
             (RunnerRole::Proposer, [Now, Now, Now, Now], Established),
             (RunnerRole::Committee, [Now, Now, Now, Now], Last),
-            (RunnerRole::PayloadAttester, [Now, Now, Now, Now], Last),
+            (RunnerRole::PayloadAttester, [Deferrable, Soon, Deferrable, Deferrable], Last),
             (RunnerRole::Aggregator, [Deferrable, Soon, Soon, Deferrable], Last),
             (RunnerRole::SyncCommitteeContribution, [Deferrable, Soon, Soon, Deferrable], Last),
             (RunnerRole::AggregatorCommittee, [Deferrable, Soon, Soon, Deferrable], Last),

@@ -32,8 +32,7 @@ pub(crate) struct Recombiner {
 }
 
 impl Recombiner {
-    /// Starts the batching task. `window` is how long it collects the jobs of selection proofs and validator
-    /// registrations.
+    /// Starts the batching task. `window` is how long it collects the jobs that can be deferred.
     pub(crate) fn start(worker: RecombineWorker, window: Duration) -> Self {
         let batching = worker.clone();
         let batcher = Batcher::start(window, move |all| {

@@ -267,3 +267,20 @@ async fn the_first_slot_of_an_epoch_waits_for_its_proposers_and_no_other_slot_do
     );
     assert!(schedule.wait_for_first_duties(first).now_or_never().is_some());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn payload_attestations_share_a_request_and_only_a_refused_one_is_submitted_again() {
+    let (world, node) = world_at(0, &TO_GLOAS).await;
+    let refusal = r#"{"message":"some failed","failures":[{"index":1,"message":"UnknownHeadBlock"}]}"#;
+    node.then(PAYLOAD_VOTES, [Answer::Json(400, refusal.to_owned()), Answer::Json(200, String::new())]);
+    let object = Signable::PayloadAttestation(payload_data(&world, true, true));
+    let submit_one = |validator| {
+        let id = SignatureId { validator: ValidatorIndex(validator), root: Root::ZERO };
+        let signed = vec![SignedDutyMessage { id, object: object.clone(), signature: SIGNATURE }];
+        submit(&world.context, scope(&world, RunnerRole::PayloadAttester), signed)
+    };
+    let results = join_all([11, 12, 13].map(submit_one)).await;
+    assert!(results.iter().all(|result| result[0].1 == Ok(())), "{results:?}");
+    let lengths: Vec<_> = node.seen(PAYLOAD_VOTES).iter().map(|request| request.body.len()).collect();
+    assert!(matches!(lengths[..], [all, again] if all > 2 * again), "{lengths:?}");
+}

@@ -72,10 +72,11 @@ use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
-use crate::committee::context::{start_signing_batcher, start_submission_batchers};
+use crate::committee::context::start_signing_batcher;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::DutySigner;
+use crate::committee::submitters::Submitters;
 use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -246,8 +247,7 @@ impl World {
             watch.clone(),
         );
         let signer = DutySigner::new(guards, None);
-        let (aggregates, contributions, registering) =
-            start_submission_batchers(&beacon, rules.network.times());
+        let submitters = Submitters::start(&beacon, rules.network.times());
         let pool = CryptoPool::start().unwrap();
         let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.
@@ -283,9 +283,7 @@ impl World {
             registrations: RegistrationCache::default(),
             preferences: crate::state::preferences::PreferencesCache::default(),
             authorisations: BuilderAuthorisations::default(),
-            aggregates,
-            contributions,
-            registering,
+            submitters,
             aggregate_requests: SingleFlight::default(),
             contribution_requests: SingleFlight::default(),
             payload_data_requests: SingleFlight::default(),

@@ -103,7 +103,7 @@ entries! {
     own_votes_wait_with_sync = 1_000;
     /// A duty that has some of its aggregates waits this long for the rest.
     missing_aggregates_wait = 750;
-    /// They are collected for this long before they are submitted.
+    /// They are collected for this long before they are submitted. So are payload attestations.
     aggregate_batch = 20;
 }
 
