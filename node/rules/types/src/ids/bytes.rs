@@ -85,7 +85,7 @@ macro_rules! byte_id {
 
         impl std::fmt::Display for $name {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                write!(f, "0x{}", hex::encode(self.0))
+                f.write_str(alloy_primitives::hex::const_encode::<$len, true>(&self.0).as_str())
             }
         }
 
@@ -99,8 +99,7 @@ macro_rules! byte_id {
         impl std::str::FromStr for $name {
             type Err = $crate::ids::ParseBytesError;
             fn from_str(text: &str) -> Result<Self, Self::Err> {
-                let digits = text.strip_prefix("0x").unwrap_or(text);
-                let bytes = hex::decode(digits).map_err(|_| $crate::ids::ParseBytesError::NotHex)?;
+                let bytes = alloy_primitives::hex::decode(text).map_err(|_| $crate::ids::ParseBytesError::NotHex)?;
                 Self::try_from(bytes.as_slice())
             }
         }
