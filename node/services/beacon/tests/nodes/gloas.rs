@@ -2,7 +2,7 @@
 //! that fork, and against the forms that other nodes have.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, BlockRequest, BuilderPreferences, ProducedBlock};
+use beacon::{BeaconError, BeaconNodes, BlockHeader, BlockRequest, BuilderPreferences, ProducedBlock};
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::beacon::{AnyProposedBlock, AttestationData, ProposedBlock};
@@ -320,6 +320,20 @@ async fn the_votes_of_a_block_of_gloas_are_read_from_the_block_itself() {
     node.on(&format!("/eth/v1/beacon/headers/{}", votes.root), Answer::Json(200, header.to_string()));
     node.on(&format!("/eth/v2/beacon/blocks/{}", votes.root), Answer::SszWith(ssz, &WITH_PAYLOAD[..1]));
     assert_eq!(nodes.block_votes(votes.root).await.unwrap(), votes);
+}
+
+/// Lodestar 1.50 logs a warning for each such request.
+#[tokio::test]
+async fn rewards_ask_for_no_blinded_block_from_the_fork_on() {
+    let (node, root) = (FakeNode::start().await, Root::repeat_byte(1));
+    let json = include_str!("../answers/signed_block_gloas.json");
+    node.on(&format!("/eth/v2/beacon/blocks/{root}"), Answer::ok(json));
+    let nodes = connect(&[&node]).await;
+    let recorded: serde_json::Value = serde_json::from_str(json).unwrap();
+    let parent = recorded["data"]["message"]["parent_root"].as_str().unwrap().parse().unwrap();
+    let block = BlockHeader { root, slot: Slot(15), parent, proposer: ValidatorIndex(0), state: Root::ZERO };
+    assert_eq!(nodes.reward_sources().unwrap()[0].sync_bits(&block).await.unwrap().len(), 32);
+    assert!(node.seen(&format!("/eth/v1/beacon/blinded_blocks/{root}")).is_empty());
 }
 
 #[tokio::test]

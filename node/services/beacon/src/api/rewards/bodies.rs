@@ -22,7 +22,7 @@ impl RewardSource {
     /// See [`CallError`].
     pub async fn sync_bits(&self, block: &BlockHeader) -> Result<Vec<bool>, CallError> {
         let bytes =
-            self.body_without_payload(block.root).await?.body_of(block)?.sync_aggregate.sync_committee_bits;
+            self.body_without_payload(block).await?.body_of(block)?.sync_aggregate.sync_committee_bits;
         if bytes.len() > 64 {
             return Err(CallError::malformed("too many sync committee bits"));
         }
@@ -53,7 +53,7 @@ impl RewardSource {
         block: &BlockHeader,
         builds_on: Root,
     ) -> Result<Vec<WithdrawalJson>, CallError> {
-        let parent = self.body_without_payload(block.parent).await?.body.signed_execution_payload_bid;
+        let parent = self.body("v2/beacon/blocks", block.parent).await?.body.signed_execution_payload_bid;
         if parent.is_some_and(|bid| bid.message.block_hash != builds_on) {
             return Ok(Vec::new());
         }
@@ -77,12 +77,15 @@ impl RewardSource {
     }
 
     /// Prefers the blinded block: a tenth of the size, and most nodes need the execution client otherwise.
-    async fn body_without_payload(&self, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
-        match self.body("v1/beacon/blinded_blocks", root).await {
-            Err(CallError::Status { .. }) => {}
-            block => return block,
+    /// From Gloas on there is none.
+    async fn body_without_payload(&self, block: &BlockHeader) -> Result<BlockJson<BodyJson>, CallError> {
+        if !self.has_bid(block.slot) {
+            match self.body("v1/beacon/blinded_blocks", block.root).await {
+                Err(CallError::Status { .. }) => {}
+                blinded => return blinded,
+            }
         }
-        self.body("v2/beacon/blocks", root).await
+        self.body("v2/beacon/blocks", block.root).await
     }
 
     async fn body(&self, form: &str, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
