@@ -26,7 +26,7 @@ pub(crate) const HEARTBEAT: Duration = Duration::from_millis(HEARTBEAT_MILLIS);
 
 /// Mesh peers a topic should have (D).
 pub(crate) const MESH_TARGET: u8 = 8;
-/// A smaller mesh is filled up (Dlo), a larger one is pruned (Dhi).
+/// A mesh below the first is filled up (Dlo), and one that reaches the second is pruned (Dhi).
 pub(crate) const MESH_LOW: usize = 6;
 pub(crate) const MESH_HIGH: usize = 12;
 /// Peers kept for their score when an oversized mesh is pruned (Dscore).

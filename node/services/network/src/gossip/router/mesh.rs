@@ -236,7 +236,7 @@ impl Router {
         for topic in topics {
             let (mut standings, mut leaving): (Vec<_>, Vec<_>) =
                 self.mesh_scores(topic).into_iter().partition(|(_, score, _)| *score >= 0.0);
-            if standings.len() > MESH_HIGH {
+            if standings.len() >= MESH_HIGH {
                 order_for_staying(&mut standings);
                 leaving.extend(standings.drain(TARGET..));
             }

@@ -264,7 +264,7 @@ fn large_messages_are_declined_and_not_sent_to_those_who_decline() {
 }
 
 #[test]
-fn a_mesh_is_filled_at_once_to_six_and_cut_from_thirteen_to_eight_with_two_that_we_dialled() {
+fn a_mesh_is_filled_at_once_to_six_and_cut_to_eight_with_two_that_we_dialled() {
     for _ in 0..20 {
         let mut world = World::new();
         let inbound = world.peers(13, false, true);
@@ -277,6 +277,17 @@ fn a_mesh_is_filled_at_once_to_six_and_cut_from_thirteen_to_eight_with_two_that_
         let mesh = world.router.mesh(topic(1));
         assert_eq!(mesh.len(), 8);
         assert!([outbound[0], outbound[1], inbound[3]].iter().all(|peer| mesh.contains(peer)));
+    }
+}
+
+/// As go-libp2p-pubsub 0.15 and rust-libp2p do. A mesh that stayed full would cost half as many copies again.
+#[test]
+fn a_mesh_that_reaches_twelve_is_cut_to_eight() {
+    for (members, kept) in [(11, 11), (12, 8)] {
+        let mut world = World::new();
+        world.peers(members, true, true);
+        world.heartbeat();
+        assert_eq!(world.router.mesh(topic(1)).len(), kept);
     }
 }
 
