@@ -5,7 +5,7 @@ mod metrics;
 use std::collections::{BTreeMap, BTreeSet};
 
 use health::committee::{self as judged, State};
-use journal::{DutyRecord, Outcome};
+use journal::{DutyRecord, Heard, Outcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::failure::FailureReason;
@@ -181,37 +181,37 @@ fn add(count: &mut u64, one: bool) {
 }
 
 impl ParticipationCounts {
-    /// Adds one slot's duty records.
-    pub(crate) fn add_records(&mut self, slot: Slot, records: &[DutyRecord]) {
-        for record in records.iter().filter(|record| !record.operators.is_empty()) {
-            let committee = self.0.entry(record.committee_id).or_default();
-            committee.members.clone_from(&record.operators);
-            committee.own = record.own_operator;
-            committee.validators.insert(record.validator_index);
-            let heard = first_heard(record);
-            // Count only finished duties with work to do, and skip those in which an operator did not even
-            // hear itself: it was not listening. An observer sends nothing, so for it a failed duty without
-            // messages is one that nobody took part in.
-            let is_deserted = record.own_operator.is_none()
-                && record.reason.is_some()
-                && record.failure() != Some(FailureReason::NodeStopped);
-            let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed)
-                && (is_deserted || !heard.is_empty());
-            let first = heard.values().copied().min().unwrap_or_default();
-            for member in &record.operators {
-                let tally = committee.by_member.entry(*member).or_default();
-                add(&mut tally.bad_signatures, record.bad_partial_signatures.contains(member));
-                let time = heard.get(member);
-                if time.is_some() {
-                    tally.last_slot = tally.last_slot.max(Some(slot));
-                }
-                if !counts {
-                    continue;
-                }
-                add(&mut tally.duties, true);
-                add(&mut tally.took_part, time.is_some());
-                tally.lateness_micros.extend(time.map(|time| time.saturating_sub(first)));
+    /// Adds a duty, in which its operators were `heard` at these times.
+    pub(crate) fn add_record(&mut self, record: &DutyRecord, heard: &Heard) {
+        if record.operators.is_empty() {
+            return;
+        }
+        let committee = self.0.entry(record.committee_id).or_default();
+        committee.members.clone_from(&record.operators);
+        committee.own = record.own_operator;
+        committee.validators.insert(record.validator_index);
+        let first = record.operators.iter().filter_map(|member| time_heard(heard, *member)).min();
+        // Count only finished duties with work to do, and skip those in which an operator did not even
+        // hear itself: it was not listening. An observer sends nothing, so for it a failed duty without
+        // messages is one that nobody took part in.
+        let is_deserted = record.own_operator.is_none()
+            && record.reason.is_some()
+            && record.failure() != Some(FailureReason::NodeStopped);
+        let counts = matches!(record.outcome, Outcome::Submitted | Outcome::Failed)
+            && (is_deserted || first.is_some());
+        for member in &record.operators {
+            let tally = committee.by_member.entry(*member).or_default();
+            add(&mut tally.bad_signatures, record.bad_partial_signatures.contains(member));
+            let time = time_heard(heard, *member);
+            if time.is_some() {
+                tally.last_slot = tally.last_slot.max(Some(record.slot));
             }
+            if !counts {
+                continue;
+            }
+            add(&mut tally.duties, true);
+            add(&mut tally.took_part, time.is_some());
+            tally.lateness_micros.extend(time.zip(first).map(|(time, first)| time.saturating_sub(first)));
         }
     }
 
@@ -221,19 +221,12 @@ impl ParticipationCounts {
     }
 }
 
-/// When each operator was heard in a duty: by its post-consensus signature, or else its consensus message or
+/// When an operator was heard in a duty: by its post-consensus signature, or else its consensus message or
 /// its pre-consensus signature.
-fn first_heard(record: &DutyRecord) -> BTreeMap<OperatorId, u64> {
-    let heard = &record.heard;
-    let mut times = BTreeMap::new();
-    for said in
-        [&heard.post_signatures, &heard.commits, &heard.prepares, &heard.proposals, &heard.pre_signatures]
-    {
-        for (operator, time) in said {
-            times.entry(*operator).or_insert(*time);
-        }
-    }
-    times
+fn time_heard(heard: &Heard, operator: OperatorId) -> Option<u64> {
+    let steps =
+        [&heard.post_signatures, &heard.commits, &heard.prepares, &heard.proposals, &heard.pre_signatures];
+    steps.into_iter().find_map(|times| times.get(&operator).copied())
 }
 
 impl CommitteeTally {
@@ -301,6 +294,10 @@ mod tests {
         record
     }
 
+    fn add_all(tallies: &mut ParticipationCounts, records: &[DutyRecord]) {
+        records.iter().for_each(|record| tallies.add_record(record, &record.heard));
+    }
+
     #[test]
     fn who_takes_part_and_how_late() {
         let mut tallies = ParticipationCounts::default();
@@ -312,9 +309,9 @@ mod tests {
             }
             let mut records = vec![record(slot, Outcome::Submitted, &heard)];
             records.push(record(slot, Outcome::NotSelected, &[]));
-            tallies.add_records(Slot(slot), &records);
+            add_all(&mut tallies, &records);
         }
-        tallies.add_records(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])]);
+        add_all(&mut tallies, &[record(65, Outcome::Running, &[(2, 1)])]);
         let mut answer = tallies.summarize(Slot(1), Slot(65));
         let committee = answer.committees.remove(0);
         assert_eq!((committee.validators, committee.quorum, committee.health()), (1, 3, State::Unknown));
@@ -337,7 +334,7 @@ mod tests {
     #[test]
     fn the_verdict_outweighs_the_statistics_and_a_committee_needs_no_duty_to_be_listed() {
         let mut tallies = ParticipationCounts::default();
-        tallies.add_records(Slot(1), &[record(1, Outcome::Submitted, &MEMBERS.map(|id| (id, 1)))]);
+        add_all(&mut tallies, &[record(1, Outcome::Submitted, &MEMBERS.map(|id| (id, 1)))]);
         let all = [(1, State::NoQuorum), (2, State::NoQuorum), (3, State::Idle)];
         let verdicts = judged::Committees::new(all.map(|(number, state)| verdict(number, state)), false);
         let answer = tallies.summarize(Slot(1), Slot(64)).with_health(&verdicts, Some(3));
@@ -360,7 +357,7 @@ mod tests {
                 ..record(1, Outcome::Failed, &[])
             };
             let mut tallies = ParticipationCounts::default();
-            tallies.add_records(Slot(1), &[missed]);
+            add_all(&mut tallies, &[missed]);
             assert_eq!(tallies.summarize(Slot(1), Slot(1)).committees[0].operators[0].duties, duties);
         }
     }
@@ -370,7 +367,7 @@ mod tests {
         let mut tallies = ParticipationCounts::default();
         let mut old = record(1, Outcome::Submitted, &[(2, 1)]);
         old.operators.clear();
-        tallies.add_records(Slot(1), &[old]);
+        add_all(&mut tallies, &[old]);
         assert!(tallies.summarize(Slot(1), Slot(1)).committees.is_empty());
     }
 }

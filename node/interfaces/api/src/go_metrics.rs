@@ -89,11 +89,12 @@ fn register_clients(registry: &mut Registry, status: &Status, problems: &Problem
 pub(crate) struct Submissions(BTreeMap<(Epoch, DutyRole), u64>);
 
 impl Submissions {
-    pub(crate) fn add_records(&mut self, records: &[DutyRecord]) {
-        for record in records.iter().filter(|record| record.outcome == Outcome::Submitted) {
-            let of_role = self.0.entry((record.epoch, record.role)).or_default();
-            *of_role = of_role.saturating_add(1);
+    pub(crate) fn add_record(&mut self, record: &DutyRecord) {
+        if record.outcome != Outcome::Submitted {
+            return;
         }
+        let of_role = self.0.entry((record.epoch, record.role)).or_default();
+        *of_role = of_role.saturating_add(1);
     }
 
     /// Registers the last full epoch's submissions. Attestations get a row even at 0: that is when an alert

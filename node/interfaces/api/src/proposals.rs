@@ -23,19 +23,20 @@ pub(crate) struct MissedProposals {
 }
 
 impl MissedProposals {
-    pub(crate) fn add_records(&mut self, records: &[DutyRecord], committees: &Committees) {
-        for record in records.iter().filter(|record| record.role == DutyRole::Proposer) {
-            let is_excused = committees.get(record.committee_id).is_some_and(Committee::is_excused);
-            let is_lost = record.has_warning(Warning::NotCanonical);
-            // A validator that was removed meanwhile needs no action, and the ledger's count omits it too.
-            let has_failed = record.outcome == Outcome::Failed
-                && record.failure() != Some(FailureReason::CommitteeLeft)
-                && !is_excused;
-            self.failed = self.failed.saturating_add(has_failed.into());
-            self.lost = self.lost.saturating_add(is_lost.into());
-            self.lost_payloads.extend(record.payload_loss());
-            self.faults.extend(record.block.iter().flat_map(|block| &block.faults));
+    pub(crate) fn add_record(&mut self, record: &DutyRecord, committees: &Committees) {
+        if record.role != DutyRole::Proposer {
+            return;
         }
+        let is_excused = committees.get(record.committee_id).is_some_and(Committee::is_excused);
+        let is_lost = record.has_warning(Warning::NotCanonical);
+        // A validator that was removed meanwhile needs no action, and the ledger's count omits it too.
+        let has_failed = record.outcome == Outcome::Failed
+            && record.failure() != Some(FailureReason::CommitteeLeft)
+            && !is_excused;
+        self.failed = self.failed.saturating_add(has_failed.into());
+        self.lost = self.lost.saturating_add(is_lost.into());
+        self.lost_payloads.extend(record.payload_loss());
+        self.faults.extend(record.block.iter().flat_map(|block| &block.faults));
     }
 
     pub(crate) fn register(&self, registry: &mut Registry, status: &Status, counted: &Counters) {

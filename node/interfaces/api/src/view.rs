@@ -7,7 +7,7 @@ use api_client::Operator;
 use api_client::Stake;
 use api_client::Status;
 use api_client::Validator;
-use journal::{DutyRecord, Figures, Selection};
+use journal::{DutyRecord, Figures, Heard, Selection};
 use rewards::{Books, Rewards, Sums};
 use types::{Epoch, PublicKeyBytes, Slot};
 
@@ -65,6 +65,20 @@ pub trait NodeView: Send + Sync + 'static {
     /// [`ViewError`].
     fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, ViewError> {
         Ok(self.duties(slot)?.into_iter().filter(|record| selection.admits(record)).collect())
+    }
+
+    /// Lends each duty of one slot to `visitor`, with the times at which its operators were heard. The
+    /// record's own `heard` and `rounds` may be empty.
+    ///
+    /// # Errors
+    /// [`ViewError`].
+    fn visit_duties(
+        &self,
+        slot: Slot,
+        visitor: &mut dyn FnMut(&DutyRecord, &Heard),
+    ) -> Result<(), ViewError> {
+        self.duties(slot)?.iter().for_each(|record| visitor(record, &record.heard));
+        Ok(())
     }
 
     /// Explanations of the duty failure reasons.

@@ -90,14 +90,15 @@ impl Slashings {
         all
     }
 
-    pub(crate) fn status(&self, validators: &[api::Validator]) -> api::SlashingBrake {
-        let mut engaged: BTreeMap<String, Vec<SlashingPause>> = BTreeMap::new();
+    /// `owners` has the owner of each of the node's validators.
+    pub(crate) fn status(&self, owners: &[Address]) -> api::SlashingBrake {
+        let mut engaged: BTreeMap<Address, Vec<SlashingPause>> = BTreeMap::new();
         for brake in self.engaged() {
-            engaged.entry(format!("{:#x}", brake.owner)).or_default().push(brake);
+            engaged.entry(brake.owner).or_default().push(brake);
         }
-        let stopped = |(owner, brakes): (String, Vec<SlashingPause>)| StoppedOwner {
-            validators: validators.iter().filter(|one| one.owner.as_ref() == Some(&owner)).count(),
-            owner,
+        let stopped = |(owner, brakes): (Address, Vec<SlashingPause>)| StoppedOwner {
+            validators: owners.iter().filter(|one| **one == owner).count(),
+            owner: format!("{owner:#x}"),
             slashed: slashed(&brakes).map(|key| key.to_string()).collect(),
             double_voted: double_voted(&brakes).map(|key| key.to_string()).collect(),
             until_epoch: brakes.iter().try_fold(0, |last, brake| Some(brake.until?.get().max(last))),

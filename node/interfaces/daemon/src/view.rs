@@ -27,7 +27,7 @@ use beacon::ForkNotice;
 use common::time::unix_seconds;
 use duty::FailureReason;
 use health::{Cause, Report};
-use journal::{DutyRecord, Figures, Flaw, Selection};
+use journal::{DutyRecord, Figures, Flaw, Heard, Selection};
 use network::{PeerRecord, PeerState, SubnetBits};
 use operator::{AssignedValidator, Overview, RegistryAge, ValidatorCondition};
 use registry::{Problem, ValidatorSet};
@@ -82,6 +82,12 @@ impl Known {
                 checkpoint: checkpoints::basis(&self.registry, &self.clock.rules().network),
             },
         }
+    }
+
+    /// The owner of each of these validators that is registered.
+    fn owners_of<'a>(&self, validators: impl Iterator<Item = &'a AssignedValidator>) -> Vec<types::Address> {
+        let set = self.registry.set();
+        validators.filter_map(|one| Some(set.validator(&one.public_key)?.owner)).collect()
     }
 
     fn genesis_validators_root(&self) -> String {
@@ -175,10 +181,10 @@ impl NodeView for View {
             (self.node.known.load_full(), self.node.conductor(), self.node.beacon.status());
         let known = known.as_deref();
         let assigned = if conductor.is_some() { self.assigned() } else { Vec::new() };
-        let validators =
-            conductor.as_ref().map(|conductor| self.describe(conductor, &assigned)).unwrap_or_default();
+        let registered = assigned.iter().filter(|one| one.cause.condition() != ValidatorCondition::Removed);
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
-        let brake = self.node.slashings.status(&validators);
+        let owners = known.map(|known| known.owners_of(registered.clone())).unwrap_or_default();
+        let brake = self.node.slashings.status(&owners);
         let mut reasons = self.node.reasons(known, conductor.as_ref());
         reasons.extend(readiness::validator_reasons(&assigned, is_at_work));
         reasons.extend(slashings::reasons(&brake));
@@ -211,12 +217,12 @@ impl NodeView for View {
                 known: status.known_validators,
                 mine: status.own_validators,
                 ready: status.ready_shares,
-                by_state: count_by_state(&validators),
+                by_state: count_by_state(&assigned),
                 waiting_shares: status.waiting_shares,
                 blocked_shares: status.blocked_shares,
                 awaiting_proof: assigned.iter().filter(|one| one.cause.awaits_proof()).count(),
                 unknown: status.unknown_validators,
-                slashed: validators.iter().filter(|one| one.is_slashed_here()).count(),
+                slashed: registered.filter(|one| one.slashed).count(),
             },
             committees: condition::count_committees(&status.committees),
             duties: balance(status.balance),
@@ -328,6 +334,18 @@ impl NodeView for View {
             None => self.node.log.select(slot, selection),
         };
         answer.map_err(|error| ViewError(error.into()))
+    }
+
+    fn visit_duties(
+        &self,
+        slot: Slot,
+        visitor: &mut dyn FnMut(&DutyRecord, &Heard),
+    ) -> Result<(), ViewError> {
+        let Some(overview) = self.node.overview.load_full() else {
+            self.duties(slot)?.iter().for_each(|record| visitor(record, &record.heard));
+            return Ok(());
+        };
+        overview.visit_duties(slot, visitor).map_err(|error| ViewError(error.into()))
     }
 
     fn checkpoints(&self) -> Result<Option<Arc<dyn api::Checkpoints>>, String> {
@@ -469,10 +487,10 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
     }
 }
 
-fn count_by_state(validators: &[Validator]) -> BTreeMap<Open<ValidatorCondition>, usize> {
+fn count_by_state(validators: &[AssignedValidator]) -> BTreeMap<Open<ValidatorCondition>, usize> {
     let mut counts: BTreeMap<_, _> = ValidatorCondition::ALL.map(|state| (Open::Known(state), 0)).into();
     for one in validators {
-        let count: &mut usize = counts.entry(one.state.clone()).or_default();
+        let count: &mut usize = counts.entry(one.cause.condition().into()).or_default();
         *count = count.saturating_add(1);
     }
     counts

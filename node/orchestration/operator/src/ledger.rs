@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use duty::{DutyEnd, FailureReason};
-use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan, Selection};
+use journal::{DutyLog, DutyRecord, DutyRole, Figures, Heard, LogError, Outcome, RoundSpan, Selection};
 use parking_lot::Mutex;
 use serde::Serialize;
 use types::{
@@ -287,6 +287,24 @@ impl Ledger {
         Ok(records)
     }
 
+    /// Calls `visitor` with each duty record of `slot` and its arrival times, without copying the records in
+    /// memory. Their own `heard` and `rounds` may be empty.
+    ///
+    /// # Errors
+    /// [`LogError`] if the journal is not readable.
+    pub(crate) fn visit_records(
+        &self,
+        slot: Slot,
+        log: &DutyLog,
+        visitor: &mut dyn FnMut(&DutyRecord, &Heard),
+    ) -> Result<(), LogError> {
+        if !self.inner.lock().visit_complete_slot(slot, visitor) {
+            let records = self.records_from_memory_or_journal(slot, &Selection::default(), log)?;
+            records.iter().for_each(|record| visitor(record, &record.heard));
+        }
+        Ok(())
+    }
+
     /// Returns a committee's duty records of `slot` so that they can be written to the journal, and marks
     /// them as written.
     #[must_use]
@@ -416,6 +434,24 @@ impl LedgerState {
             noted.times.write_to_record(&mut record);
         }
         record
+    }
+
+    /// Calls `visitor` with each record of `slot` and its arrival times. Returns `false`, without a call, if
+    /// the journal may have records that memory lacks.
+    fn visit_complete_slot(&self, slot: Slot, visitor: &mut dyn FnMut(&DutyRecord, &Heard)) -> bool {
+        let is_complete = self.complete_from.is_some_and(|first| slot >= first);
+        let Some(entries) = self.slots.get(&slot).filter(|_| is_complete) else { return false };
+        // The records of a committee duty share their times.
+        let mut by_runner = BTreeMap::new();
+        for LedgerEntry { record, .. } in entries {
+            let noted =
+                message_times::runner_keys(record).find_map(|key| self.message_times.get_key_value(&key));
+            let heard = noted.map_or(&record.heard, |(key, noted)| {
+                by_runner.entry((key, record.round)).or_insert_with(|| noted.times.heard(record.round))
+            });
+            visitor(record, heard);
+        }
+        true
     }
 
     /// Ends one validator's running duty: sets its outcome, and updates the duty counts and metrics.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use health::committee::Committees;
-use journal::{DutyLog, DutyRecord, Figures, LogError, Selection};
+use journal::{DutyLog, DutyRecord, Figures, Heard, LogError, Selection};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
 use self::slot_checks::SlotCheckResults;
@@ -409,6 +409,19 @@ impl Overview {
     /// [`LogError`] if the journal is not readable.
     pub fn selected_duties(&self, slot: Slot, selection: &Selection) -> Result<Vec<DutyRecord>, LogError> {
         self.ledger.records_from_memory_or_journal(slot, selection, &self.log)
+    }
+
+    /// As [`Self::duties`], but lends each record and its arrival times to `visitor`, which must be quick:
+    /// duties wait for it.
+    ///
+    /// # Errors
+    /// [`LogError`] if the journal is not readable.
+    pub fn visit_duties(
+        &self,
+        slot: Slot,
+        visitor: &mut dyn FnMut(&DutyRecord, &Heard),
+    ) -> Result<(), LogError> {
+        self.ledger.visit_records(slot, &self.log, visitor)
     }
 
     /// Removes and returns the newest suspected double vote.

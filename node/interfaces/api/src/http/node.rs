@@ -93,10 +93,11 @@ fn collect_recent_stats(view: &impl NodeView, to: Slot) -> Result<RecentStats, V
     let (mut tallies, mut submissions) = (ParticipationCounts::default(), Submissions::default());
     let (mut proposals, verdicts) = (MissedProposals::default(), view.committees());
     for slot in (from.get()..=to.get()).map(Slot) {
-        let records = view.duties(slot)?;
-        tallies.add_records(slot, &records);
-        submissions.add_records(&records);
-        proposals.add_records(&records, &verdicts);
+        view.visit_duties(slot, &mut |record, heard| {
+            tallies.add_record(record, heard);
+            submissions.add_record(record);
+            proposals.add_record(record, &verdicts);
+        })?;
     }
     Ok(RecentStats { committees: tallies.summarize(from, to), submissions, proposals })
 }

@@ -103,15 +103,22 @@ impl MessageTimes {
 
     /// Copies the message times and the rounds into a duty record.
     pub(crate) fn write_to_record(&self, record: &mut DutyRecord) {
+        record.heard = self.heard(record.round);
+        let spans = self.rounds.iter().filter_map(|(round, times)| Some((*round, times.span?)));
+        record.rounds = spans.collect();
+    }
+
+    /// Returns the arrival times as a record shows them, if its duty was decided in round `decided`.
+    pub(crate) fn heard(&self, decided: Option<Round>) -> Heard {
         let round =
-            record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.round_to_report());
+            decided.filter(|round| self.rounds.contains_key(round)).or_else(|| self.round_to_report());
         let times = round.and_then(|round| self.rounds.get(&round)).map(|times| times.heard.clone());
         let times = times.unwrap_or_default();
         let others = self
             .rounds
             .iter()
             .filter(|(other, times)| Some(**other) != round && times.heard != RoundHeard::default());
-        record.heard = Heard {
+        Heard {
             round,
             proposals: times.proposals,
             prepares: times.prepares,
@@ -120,9 +127,7 @@ impl MessageTimes {
             pre_signatures: self.pre_signatures.clone(),
             post_signatures: self.post_signatures.clone(),
             other_rounds: others.map(|(round, times)| (*round, times.heard.clone())).collect(),
-        };
-        let spans = self.rounds.iter().filter_map(|(round, times)| Some((*round, times.span?)));
-        record.rounds = spans.collect();
+        }
     }
 
     /// Returns the QBFT round to show in the duty's record: the last one that this node entered, or else the
