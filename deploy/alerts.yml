@@ -27,7 +27,7 @@ groups:
         for: 2m
         labels: { severity: page, stops: duties }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} does not respond"
           description: >-
             The node or its machine is down, or /metrics is not reachable. Look at the service's last log lines. After exit code 3,
             somebody must decide first: never start a duplicate instance of the operator.
@@ -92,7 +92,7 @@ groups:
         labels: { severity: page, stops: duties }
         annotations:
           summary: "{{ $labels.instance }} has no working execution client"
-          description: "`capstan status` names the client and its answer. Fix it, or add another one to execution.urls."
+          description: "`capstan status` names the client and its response. Fix it, or add another one to execution.urls."
           code: *codes
           runbook_url: *remedy
 
@@ -106,7 +106,7 @@ groups:
             {{ $labels.instance }} has no working beacon node:
             {{- $nodes := printf "capstan_beacon_node_ready{instance=%q, job=%q}" $labels.instance $labels.job }}
             {{- range or (query (print $nodes " == 0")) (query $nodes) | sortByLabel "node" }} {{ .Labels.node }}{{ end }}
-          description: "`capstan status` has its answer. Fix it, or add another one to beacon.urls."
+          description: "`capstan status` has its response. Fix it, or add another one to beacon.urls."
           code: *codes
           runbook_url: *remedy
 
@@ -507,7 +507,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is down or behind"
-          description: "Duties continue on the others, with one spare less. `capstan status` has its answer."
+          description: "Duties continue on the others, with one fallback fewer. `capstan status` has its response."
           code: spare_beacon_node_down
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansparebeaconnodedown'
 
@@ -529,7 +529,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks blocks that another one has"
-          description: "It is no spare while it is behind. Check its peers and its execution client."
+          description: "It cannot serve as a fallback while it is behind. Check its peers and its execution client."
           code: beacon_node_behind
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodebehind'
 
@@ -540,7 +540,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: >-
-            The beacon node {{ $labels.node }} of {{ $labels.instance }} does not answer:
+            The beacon node {{ $labels.node }} of {{ $labels.instance }} does not respond to:
             {{- range printf "capstan_beacon_node_unanswered{instance=%q, job=%q, node=%q}" $labels.instance $labels.job $labels.node | query | sortByLabel "call" }} {{ .Labels.call }}{{ end }}
           description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
           code: beacon_node_failing
@@ -551,7 +551,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "The answers of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
+          summary: "The responses of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
           description: "Set the clock of its machine, or of the proxy in front of it."
           code: beacon_node_wrong_date
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodewrongdate'
@@ -562,7 +562,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks a fork and is left out"
-          description: "Upgrade it, or take it out of beacon.urls: from the fork on it is no spare."
+          description: "Upgrade it, or take it out of beacon.urls: from the fork on it cannot serve as a fallback."
           code: beacon_node_outdated
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeleftout'
 
@@ -574,7 +574,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The relay of the beacon node {{ $labels.node }} of {{ $labels.instance }} is failing: its blocks earn no MEV"
-          description: "Check that mev-boost runs and reaches its relays. `capstan status` has the beacon node's answer."
+          description: "Check that mev-boost runs and reaches its relays. `capstan status` has the beacon node's response."
           code: relay_failing
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanrelayfailing'
 
@@ -597,7 +597,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} does not take the fee recipients"
-          description: "Its blocks may pay another address than the owner's. `capstan status` has its answer: check it and any proxy in front of it."
+          description: "Its blocks may pay another address than the owner's. `capstan status` has its response: check it and any proxy in front of it."
           code: fee_recipients_refused
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfeerecipientsrefused'
 
@@ -688,7 +688,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
-          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to serve its queues."
+          description: "`capstan status` says why. The execution client has to serve eth_call, and have the logs of the cluster's last change; the beacon node has to serve its queues."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfundsunread'
 
       - alert: CapstanCommitteeNeedsEveryone
@@ -816,7 +816,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The subscriber {{ $labels.subscriber }} refused {{ $value }} events of {{ $labels.instance }}"
-          description: "`capstan events dead-letters` shows its answers. Fix it, then run `capstan events resend`."
+          description: "`capstan events dead-letters` shows its responses. Fix it, then run `capstan events resend`."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstaneventsdeadletters'
 
       - alert: CapstanStandbyNoSpare

@@ -184,7 +184,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: capstan, instance: a, node: ill, severity: ticket }
             exp_annotations:
-              summary: "The beacon node ill of a does not answer: attestation_data events"
+              summary: "The beacon node ill of a does not respond to: attestation_data events"
               description: "It reports that it is synced. Check its log and any proxy in front of it, or restart it. `capstan status` has the errors."
               code: beacon_node_failing
               runbook_url: file:///usr/share/doc/capstan/ALERTS.md#capstanbeaconnodeunresponsive
@@ -515,7 +515,7 @@ tests:
           - exp_labels: { job: capstan, instance: a, part: beacon_node, severity: page, stops: duties }
             exp_annotations:
               summary: "a has no working beacon node: lighthouse:5052"
-              description: "`capstan status` has its answer. Fix it, or add another one to beacon.urls."
+              description: "`capstan status` has its response. Fix it, or add another one to beacon.urls."
               code: "beacon_unavailable"
               runbook_url: "file:///usr/share/doc/capstan/TROUBLESHOOTING.md#beacon_unavailable"
 

@@ -20,7 +20,7 @@ export async function checkChanges(page, { sample, outage, folder, attempt }) {
   outage.paths = /./;
   await lookAgain(page);
   await attempt("a node that is gone is said to be gone", async () => {
-    await demandText(page, "h1", /does not answer/);
+    await demandText(page, "h1", /does not respond/);
     assert.equal(await page.locator("#state").getAttribute("data-cause"), "no_answer");
     await demandNoGreen(page);
     await demandAccessible(page);
@@ -42,7 +42,7 @@ export async function checkChanges(page, { sample, outage, folder, attempt }) {
     const { status } = sample;
     Object.assign(sample, { status: { message: "a gateway's own answer" } });
     try {
-      await lookUntil(page, "h1", /does not answer/);
+      await lookUntil(page, "h1", /does not respond/);
     } finally {
       sample.status = status;
     }
@@ -50,7 +50,7 @@ export async function checkChanges(page, { sample, outage, folder, attempt }) {
   });
   await attempt("after an outage, old answers do not say that there is nothing to do", async () => {
     outage.paths = /./;
-    await lookUntil(page, "h1", /does not answer/);
+    await lookUntil(page, "h1", /does not respond/);
     let release = () => {};
     const released = new Promise((resolve) => (release = () => resolve(undefined)));
     await page.route("**/v1/peers*", (route) => released.then(() => route.continue()));

@@ -51,7 +51,7 @@ async function frozen({ page, open, picture }) {
   assert.match(await page.title(), /^Ready/);
   await page.clock.setFixedTime(NOW + 24_000);
   await page.locator("body.old").waitFor();
-  assert.match(await page.title(), /^(No recent answer|The node does not answer)/);
+  assert.match(await page.title(), /^(No recent response|The node does not respond)/);
   await demandNoGreen(page);
   await picture("old");
 }
@@ -70,7 +70,7 @@ async function hiddenTab({ page, open }) {
     document.dispatchEvent(new Event("visibilitychange"));
     return { title: document.title, isGrey: document.querySelector("#working.stale") !== null };
   });
-  assert.deepEqual(onReturn, { title: "No recent answer – operator 42 – Capstan", isGrey: true });
+  assert.deepEqual(onReturn, { title: "No recent response – operator 42 – Capstan", isGrey: true });
 }
 
 /** @type {Story} */

@@ -14,10 +14,10 @@ async function down({ page, open }) {
   const sample = SAMPLES.good();
   await open(sample);
   await refuse(page, /v1\//);
-  await lookUntil(page, "h1", /does not answer/);
+  await lookUntil(page, "h1", /does not respond/);
   for (const link of [`#grid [data-slot="${SLOT - 5}"]`, "#owners a", "#seats a", "#validators-summary a", "#grid a"]) {
     await page.locator(link).first().click();
-    await demandText(page, "#view", /Not known: the node did not answer/);
+    await demandText(page, "#view", /Not known: the node did not respond/);
     assert.doesNotMatch(await page.locator("#view").innerText(), /Reading|None/, link);
     await page.goBack();
   }

@@ -9,7 +9,7 @@
 {{- $faults = append $faults "the release's name does not fit Services and pods: set name to at most 45 small letters, digits and dashes, with a letter first" }}
 {{- end }}
 {{- if or (hasKey .Values "replicas") (hasKey .Values "replicaCount") }}
-{{- $faults = append $faults "there are no replicas: two pods of one operator can get its validators slashed. For a spare, use form: standby" }}
+{{- $faults = append $faults "there are no replicas: two pods of one operator can get its validators slashed. For a standby machine, use form: standby" }}
 {{- end }}
 {{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
 {{- $faults = append $faults "no image is published: push the one that scripts/package makes, and set image.repository and image.tag or image.digest" }}

@@ -48,4 +48,4 @@ export async function ask(path, query = {}) {
 }
 
 /** @param {unknown} error */
-export const messageOf = (error) => (error instanceof Refusal ? error.message : "the node did not answer");
+export const messageOf = (error) => (error instanceof Refusal ? error.message : "the node did not respond");

@@ -89,9 +89,9 @@ function bannerWords(isCalm) {
   const { status, silence, answeredAt, isLocked } = node;
   const old = status ? ` The figures below are from ${clock(answeredAt, "medium")}.` : "";
   if (isLocked) return { level: "unknown", headline: "Token needed", verdict: old };
-  if (silence !== null) return { level: "bad", headline: "The node does not answer", verdict: `${silence || HELP}${old}` };
+  if (silence !== null) return { level: "bad", headline: "The node does not respond", verdict: `${silence || HELP}${old}` };
   if (!status) return { level: "none", headline: "Asking the node", verdict: "" };
-  if (isOld(answeredAt)) return { level: "unknown", headline: "No recent answer", verdict: `Asking the node.${old}` };
+  if (isOld(answeredAt)) return { level: "unknown", headline: "No recent response", verdict: `Asking the node.${old}` };
   const { level, headline } = verdictOf(status);
   const verdict = level === "watch" ? "but something needs attention" : level === "unknown" ? doubtWords(status) : level === "good" && isCalm ? "Nothing to do." : "";
   return { level, headline, verdict };

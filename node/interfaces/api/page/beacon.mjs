@@ -12,7 +12,7 @@ const remarks = ({ not_ready_because: why, optimistic, standing, unanswered = []
   [
     why ?? (optimistic && "optimistic: its execution client has not verified the head"),
     standing === "other_branch" && "follows another branch, and is not used",
-    unanswered.length > 0 && `does not answer: ${unanswered.join(", ")}`,
+    unanswered.length > 0 && `does not respond to: ${unanswered.join(", ")}`,
     standing === "behind" && "lacks blocks that another beacon node has",
     is_left_out_at_fork && "lacks a scheduled fork, and is left out from then on",
     date != null && `its Date header is ${count(Math.abs(date))} ms ${date > 0 ? "behind" : "ahead"}`,
@@ -24,10 +24,10 @@ const remarks = ({ not_ready_because: why, optimistic, standing, unanswered = []
 function block(one, at) {
   const { name, not_ready_because: why, relay, version, head_slot: head, latency_micros: micros } = one;
   const said = remarks(one);
-  const state = why ? "not ready" : one.unanswered?.length ? "answers in part" : at === 0 ? "in use" : "ready";
+  const state = why ? "not ready" : one.unanswered?.length ? "responds in part" : at === 0 ? "in use" : "ready";
   // the block of the slot that has just begun is not there yet
   const behind = head != null && slotNow() - head > 1 ? `, ${plural(slotNow() - head, "slot")} behind` : "";
-  const about = [version, head == null ? "no head seen" : `head at slot ${head}${behind}`, !why && micros != null && `answers in ${count(Math.ceil(micros / 1000))} ms`];
+  const about = [version, head == null ? "no head seen" : `head at slot ${head}${behind}`, !why && micros != null && `responds in ${count(Math.ceil(micros / 1000))} ms`];
   const title = make("p", { class: "spread" }, make("b", {}, name), " ", make("span", {}, `${state} · ${RELAYS[relay] ?? "relay not known"}`));
   return item(why ? "bad" : said.length ? "watch" : "good", title, ...said.map(para), aside(about.filter(Boolean).join(" · ")));
 }

@@ -39,18 +39,18 @@ function completenessFacts({ completeness, digest, block }) {
     const soFar = proven == null ? "not verified yet" : `verified up to block ${count(proven)}`;
     const stopped = AUDIT_STOPPED.get(completeness.audit?.state ?? "");
     if (checkpoint?.finding === "unread") {
-      all.push(fact("Event history", `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`));
+      all.push(fact("Contract history", `from the registry checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`));
       const { proven_shares: signing = 0, waiting_shares: waiting = 0 } = checkpoint;
       if (signing + waiting > 0) {
         all.push(checked("Shares", `${count(signing)} proven, ${count(waiting)} waiting for a proof`, waiting > 0));
       }
     } else {
-      all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; ${stopped ?? "the rest follows in the background"}`, isProven ? "good" : "none"));
+      all.push(fact("Contract history", isProven ? "verified complete" : `${soFar}; ${stopped ?? "the rest follows in the background"}`, isProven ? "good" : "none"));
     }
     if (checkpoint) {
       const isWrong = WRONG_FINDINGS.has(checkpoint.finding);
       const verdict = isWrong ? ": wrong, not used" : checkpoint.finding === "same" ? ": confirmed" : "";
-      all.push(checked("Checkpoint", `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, isWrong));
+      all.push(checked("Registry checkpoint", `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, isWrong));
     }
     if (holes > 0) {
       const text = `omitted the logs of ${plural(holes, "block")} (recovered): check its log index`;

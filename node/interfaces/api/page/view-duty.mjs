@@ -13,7 +13,7 @@ const MILESTONES = [
   ["start", "Started"],
   ["pre_quorum", "Pre-consensus quorum"],
   ["asked", "Beacon node asked"],
-  ["data", "Beacon node answered"],
+  ["data", "Beacon node responded"],
   ["proposal", "Proposal accepted"],
   ["decided", "Decided"],
   ["post_quorum", "Signature complete"],

@@ -32,7 +32,7 @@ function stretchOf(text) {
 /** @param {Record<string, string>} fields @returns {View | null} none for the overview */
 function viewOf(fields) {
   const wrong = Object.entries(FORMS).find(([name, { form }]) => name in fields && !form.test(fields[name]));
-  if (wrong) return { title: "This address names nothing", load: () => Promise.resolve(), head: () => [aside(wrong[1].words)], cards: () => [] };
+  if (wrong) return { title: "This URL names nothing", load: () => Promise.resolve(), head: () => [aside(wrong[1].words)], cards: () => [] };
   const { slot, validator, owner, epochs, validators, search, role = USUAL_ROLE } = fields;
   const stretch = epochs ? stretchOf(epochs) : null;
   if (slot) return validator ? dutyView(Number(slot), validator, role) : slotView(Number(slot));
@@ -61,7 +61,7 @@ export const viewTitle = () => opened?.view.title ?? "";
 function draw() {
   if (!opened) return;
   const { view } = opened;
-  const problem = node.silence === null ? opened.problem : node.isLocked ? "the node needs its token" : "the node did not answer";
+  const problem = node.silence === null ? opened.problem : node.isLocked ? "the node needs its token" : "the node did not respond";
   setProblem(problem);
   say("subject-trouble", problem && node.status ? `Not up to date: ${problem}.` : "");
   say("subject-title", view.title);

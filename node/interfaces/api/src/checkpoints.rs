@@ -132,8 +132,8 @@ pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json
 pub(crate) struct CheckpointQuery {
     /// One of the blocks listed by `/v1/checkpoints`; defaults to the latest.
     block: Option<u64>,
-    /// Gives, instead of the checkpoint, the receipt proofs of this operator's registrations and of all fee
-    /// recipients. `block` may then be any block.
+    /// Gives, instead of the registry checkpoint, the receipt proofs of this operator's registrations and of
+    /// all fee recipients. `block` may then be any block.
     operator: Option<u64>,
 }
 
@@ -159,7 +159,7 @@ impl IntoResponse for Download {
 impl Answer for Download {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
         let content = json!({ CONTENT_TYPE: { "schema": { "type": "string", "format": "binary" } } });
-        let description = "The checkpoint file, or an operator's proofs";
+        let description = "The registry checkpoint file, or an operator's proofs";
         vec![("200", json!({ "description": description, "content": content }))]
     }
 }

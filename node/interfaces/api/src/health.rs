@@ -40,7 +40,7 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
         ("shares_waiting", "Shares that cannot be activated yet", count(validators.waiting_shares)),
         (
             "shares_awaiting_proof",
-            "Shares from a checkpoint that wait for a proof; their state is share_unusable",
+            "Shares from a registry checkpoint that wait for a proof; their state is share_unusable",
             count(validators.awaiting_proof),
         ),
         (

@@ -116,17 +116,17 @@ fn register_status(registry: &mut Registry, status: &Status) {
         ),
         (
             "registry_checkpoint_block",
-            "Block of the checkpoint that the registry is based on; 0 if synced from the contract's history",
+            "Block of the registry checkpoint in use; 0 if synced from the contract's history",
             in_use.map_or(0, |basis| basis.block),
         ),
         (
             "registry_audited_percent",
-            "Percentage of the history before the checkpoint that has been audited; 100 without a checkpoint",
+            "Audited percentage of the contract history before the registry checkpoint; 100 without one",
             in_use.map_or(100, |basis| basis.audited_percent),
         ),
         (
             "registry_checkpoint_wrong",
-            "Whether the audit found the checkpoint to be wrong",
+            "Whether the audit found the registry checkpoint to be wrong",
             u64::from(basis.is_some_and(api_client::Basis::is_wrong)),
         ),
         ("beacon_head_slot", "Latest head slot seen", status.beacon.head_slot.unwrap_or(0)),

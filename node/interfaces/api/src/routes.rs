@@ -33,7 +33,7 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/checkpoints", "Registry checkpoints that this node serves", checkpoints::list)
         .get(
             "/v1/checkpoint",
-            "Download a checkpoint file, or an operator's receipt proofs",
+            "Download a registry checkpoint file, or an operator's receipt proofs",
             checkpoints::download,
         )
         .get(

@@ -58,7 +58,7 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>, params: StakesQuery) -> R
         question.await.ok()?.ok()
     };
     let answer = timeout(MAX_WAIT, ask).await.ok().flatten();
-    match answer.unwrap_or_else(|| Err("the beacon node has not answered yet: try again".to_owned())) {
+    match answer.unwrap_or_else(|| Err("the beacon node has not responded yet: try again".to_owned())) {
         Ok(stakes) => Ok(Json(Stakes { stakes })),
         Err(why) => Err(Refusal::unavailable(
             ErrorCode::BeaconNodeUnavailable,

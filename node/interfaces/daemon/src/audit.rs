@@ -50,13 +50,13 @@ pub(crate) fn status(audit: &Audit) -> api::Audit {
 pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
     let audit = known.audit.filter(|audit| audit.state.is_withheld())?;
     let open = if known.checkpoint.is_some_and(|basis| basis.finding == registry::Finding::Unread) {
-        "nonces, fee recipients and earlier shares rest on the checkpoint"
+        "nonces, fee recipients and earlier shares rest on the registry checkpoint"
     } else if is_proven && known.has_other_rules {
         "old registrations may be judged by the rules of an earlier version"
     } else if is_proven {
-        "no checkpoints are served"
+        "no registry checkpoints are served"
     } else {
-        "old contract events may be missing unnoticed, and no checkpoints are written"
+        "old contract events may be missing unnoticed, and no registry checkpoints are written"
     };
     Some(Reason::AuditNotRunning { detail: format!("{open}, since the audit {}", status(&audit)) })
 }
@@ -145,7 +145,7 @@ mod tests {
             reason(&known, is_proven).map(|reason| reason.to_string())
         };
         assert!(told(AuditState::Unasked, false).unwrap().contains("may be missing unnoticed"));
-        assert!(told(AuditState::Off, true).unwrap().contains("no checkpoints are served"));
+        assert!(told(AuditState::Off, true).unwrap().contains("no registry checkpoints are served"));
         assert_eq!(
             [AuditState::Running, AuditState::NoHistory].map(|state| told(state, false)),
             [None, None]

@@ -47,7 +47,7 @@ impl CheckpointSource for Fetcher {
                 .sources
                 .as_ref()
                 .ok_or("checkpoint.sources is empty: add a source, or set execution.history_urls")?;
-            tracing::info!("fetching a checkpoint");
+            tracing::info!("fetching a registry checkpoint");
             let found =
                 sources.fetch(&self.rules, newer_than, to).await.map_err(|error| error.to_string())?;
             found.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));

@@ -97,7 +97,7 @@ async fn query_version(
     secrets: &Secrets,
 ) -> ClientVersion {
     let answer = tokio::time::timeout(timeout, question).await;
-    let answer = answer.unwrap_or_else(|_| Err(format!("no answer within {} ms", timeout.as_millis())));
+    let answer = answer.unwrap_or_else(|_| Err(format!("no response within {} ms", timeout.as_millis())));
     ClientVersion {
         kind: kind.to_owned(),
         address: url.map(|url| SafeUrl::from(url.clone()).to_string()),

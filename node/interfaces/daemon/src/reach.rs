@@ -59,7 +59,7 @@ async fn probe_trusted_peer(trusted: &TrustedPeer) -> Result<String, String> {
         match timeout(CONNECT_TIMEOUT, TcpStream::connect(SocketAddr::new(ip, *port))).await {
             Ok(Ok(_)) => return Ok(format!("{trusted}: the port is open")),
             Ok(Err(error)) => why = error.to_string(),
-            Err(_) => why = format!("no answer within {CONNECT_TIMEOUT:?}"),
+            Err(_) => why = format!("no response within {CONNECT_TIMEOUT:?}"),
         }
     }
     Err(format!("{trusted}: {why}"))

@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn nothing_is_said_of_a_registration_before_the_contract_was_read() {
         let why = duty_reasons(Some(&Problem::Syncing), Registration::Unseen, None, 0);
-        assert_eq!(why, [Reason::RegistrySyncing { detail: "syncing registry history".to_owned() }]);
+        assert_eq!(why, [Reason::RegistrySyncing { detail: "syncing contract history".to_owned() }]);
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::payments::{self, Claim, Owed, Payload, Received, WEI_PER_GWEI};
 use crate::roster::CountedValidator;
 use crate::{BlockRewards, Payloads, State};
 
-const NOT_ASKED: &str = "the execution client has not answered yet";
+const NOT_ASKED: &str = "the execution client has not responded yet";
 /// Reason for the unknown figures of a validator the registry found late.
 pub(crate) const ROSTER_CHANGED: &str = "validators changed while the registry was behind";
 

@@ -40,7 +40,7 @@ impl From<io::Error> for SignerError {
         if error.get_ref().is_some_and(|inner| inner.is::<rustls::Error>()) {
             Self::Certificate(error.to_string())
         } else if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut) {
-            Self::Unreachable("no answer in time".to_owned())
+            Self::Unreachable("no response in time".to_owned())
         } else if error.kind() == io::ErrorKind::UnexpectedEof {
             Self::Unreachable("the connection was closed".to_owned())
         } else {

@@ -22,7 +22,7 @@ fn etcd_error_message(answers: &str) -> String {
     match PERMANENT_ERRORS.iter().find(|(words, _)| answers.contains(words)) {
         Some((_, remedy)) => format!("etcd rejected the request ({answers}): {remedy}"),
         None => format!(
-            "etcd does not answer ({answers}): check standby.etcd_urls, the certificates, and that a majority of its members are running"
+            "etcd does not respond ({answers}): check standby.etcd_urls, the certificates, and that a majority of its members are running"
         ),
     }
 }

@@ -31,7 +31,7 @@ pub struct MemberStatus {
     pub reasons: Vec<Reason>,
     /// Its fitness to be active, given all problems.
     pub fitness: Fitness,
-    /// The group's last known state; empty while etcd does not answer.
+    /// The group's last known state; empty while etcd does not respond.
     pub group: GroupState,
     /// Times it has become active since startup.
     pub takeovers: u64,

@@ -8,7 +8,7 @@ use types::{Address, OperatorId, PublicKeyBytes};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// No answer in time, or no connection.
-    #[error("did not answer: {0}")]
+    #[error("did not respond: {0}")]
     Silent(String),
     /// A refusal.
     #[error("refused the request: \"{}\"", .0.replace('"', "'"))]
@@ -23,7 +23,7 @@ pub enum Fault {
     #[error("sent an unexpected message of type {0}")]
     Kind(u64),
     /// A message of another ceremony.
-    #[error("answered for a different ceremony")]
+    #[error("responded for a different ceremony")]
     OtherCeremony,
     /// Signed with a key that is not the operator's.
     #[error("signed with a key other than its known operator key")]

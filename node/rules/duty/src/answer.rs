@@ -67,7 +67,7 @@ pub enum SubmitError {
     #[error("the beacon nodes rejected the submission")]
     Refused,
     /// No beacon node answered.
-    #[error("no beacon node answered")]
+    #[error("no beacon node responded")]
     Unanswered,
 }
 

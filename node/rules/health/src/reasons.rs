@@ -188,7 +188,7 @@ reasons! {
         says: ("{detail}"),
         remedy: "Start the beacon node or let it sync, and check the way to it. A second one in beacon.urls takes over by itself.",
     }
-    /// No execution client answers, or none serves this chain.
+    /// No execution client responds, or none serves this chain.
     "execution_unavailable" ExecutionUnavailable { detail: String } => {
         // It is the registry's age that stops signing.
         is: Obstacle, fault: ExecutionClient, stops: Signing, urgency: Page, fitness: Impaired,
@@ -203,21 +203,21 @@ reasons! {
         says: ("{detail}"),
         remedy: "Let it sync, or add a synced one to execution.urls.",
     }
-    /// The execution client's answers contradict each other.
+    /// The execution client's responses contradict each other.
     "execution_inconsistent" ExecutionInconsistent { detail: String } => {
         is: Obstacle, fault: ExecutionClient, stops: Signing, urgency: Page, fitness: Impaired,
         explains: [&[C::RegistryTooOld, C::StandbyStarting]],
         says: ("{detail}"),
         remedy: "See its log, and add another client to execution.urls. Behind a load balancer, name one client directly.",
     }
-    /// The execution client answers, but lacks blocks that a beacon node has.
+    /// The execution client responds, but lacks blocks that a beacon node has.
     "execution_stalled" ExecutionStalled { age: RegistryAge } => {
         is: Obstacle, fault: ExecutionClient, stops: Signing, urgency: Page, fitness: Unable,
         explains: [&[C::BeaconOptimistic], FAILING],
         says: ("{age}"),
         remedy: "See its log and restart it, or add another client to execution.urls.",
     }
-    /// The beacon nodes answer, but their execution clients are offline or have not verified the head.
+    /// The beacon nodes respond, but their execution clients are offline or have not verified the head.
     "beacon_optimistic" BeaconOptimistic { detail: String } => {
         is: Obstacle, fault: ExecutionClient, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [
@@ -225,7 +225,7 @@ reasons! {
             UNSTARTED, NO_BEACON_DATA, BEACON_SYMPTOMS, FAILING, UNHEARD, HELD_UP
         ],
         says: ("{detail}"),
-        remedy: "Start the beacon node's execution client or let it sync, and check the engine address and the JWT secret.",
+        remedy: "Start the beacon node's execution client or let it sync, and check the engine URL and the JWT secret.",
     }
     /// Neither the execution client nor a beacon node has a recent block.
     "chain_halted" ChainHalted { age: RegistryAge } => {
@@ -241,7 +241,7 @@ reasons! {
         says: ("{detail}"),
         remedy: "Compare with a block explorer. If the chain goes on, check the execution client; otherwise wait.",
     }
-    /// The remote signer does not answer, or cannot sign.
+    /// The remote signer does not respond, or cannot sign.
     "signer_down" SignerDown { address: String, problem: String } => {
         is: Obstacle, fault: Signer, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [&[C::SignerSlow, C::SignerFailsDuties, C::DutiesFailing, C::CommitteeNeverDecides], UNSTARTED, HELD_UP],
@@ -253,7 +253,7 @@ reasons! {
         is: Obstacle, fault: Nobody, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [&[C::Starting], UNSTARTED],
         says: ("{detail}"),
-        remedy: "Wait. If they do not answer, this becomes `beacon_unavailable`.",
+        remedy: "Wait. If they do not respond, this becomes `beacon_unavailable`.",
     }
     /// The node is still starting.
     "starting" Starting => {
@@ -265,7 +265,7 @@ reasons! {
 
     // The registry.
 
-    /// No client has the contract's old blocks, and no checkpoint could be loaded.
+    /// No client has the contract's old blocks, and no registry checkpoint could be loaded.
     "checkpoint_missing" CheckpointMissing { detail: String } => {
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::RegistryTooOld, C::StandbyStarting]],
@@ -277,14 +277,14 @@ reasons! {
         is: Obstacle, fault: Nobody, stops: Signing, urgency: Page, fitness: Impaired,
         explains: [&[C::RegistrationsInDoubt, C::RegistryTooOld, C::StandbyStarting]],
         says: ("{detail}"),
-        remedy: "Wait: `capstan status` shows the progress. A checkpoint shortens a first start (CHECKPOINTS.md).",
+        remedy: "Wait: `capstan status` shows the progress. A registry checkpoint shortens a first start (CHECKPOINTS.md).",
     }
-    /// All shares come from a checkpoint, and none is proven yet.
+    /// All shares come from a registry checkpoint, and none is proven yet.
     "checkpoint_audit" CheckpointAudit => {
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [],
         says: (
-            "all shares are waiting for the checkpoint audit or for their proofs: add a source with proofs to checkpoint.sources, or set \
+            "all shares are waiting for the audit of the registry checkpoint or for their proofs: add a source with proofs to checkpoint.sources, or set \
              execution.history_urls (CHECKPOINTS.md)"
         ),
         remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
@@ -349,7 +349,7 @@ reasons! {
             UNHEARD, HELD_UP
         ],
         says: (
-            "no other operator's node is connected: check this machine's network, that a bootnode answers, and that the [p2p] ports are open \
+            "no other operator's node is connected: check this machine's network, that a bootnode responds, and that the [p2p] ports are open \
              to the internet"
         ),
         remedy: "Check this machine's network, and open the TCP and the UDP port. See PEERS.md.",
@@ -388,7 +388,7 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: Signing, urgency: Page, fitness: Fitness::unable_if(*are_most_silent),
         explains: [&[C::DutiesFailing, C::JustifiedEpochAwaited]],
         says: (
-            "justified epoch not known: {count} shares cannot attest on this chain until the synced beacon nodes answer finality_checkpoints and \
+            "justified epoch not known: {count} shares cannot attest on this chain until the synced beacon nodes serve finality_checkpoints and \
              agree; the log names the node"
         ),
         remedy: "Fix the beacon node that the log names, or remove it from beacon.urls.",
@@ -404,7 +404,7 @@ reasons! {
         ),
         remedy: "Check that the beacon node follows the right chain, then see SLASHING-PROTECTION.md.",
     }
-    /// The beacon nodes do not answer for some validators.
+    /// The beacon nodes do not respond for some validators.
     "validators_unknown" ValidatorsUnknown { count: usize, why: String } => {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Unable,
         explains: [],
@@ -418,14 +418,14 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::DutiesUnknown]],
         says: ("the {kind} duties are not known: no beacon node returns them; see the log"),
-        remedy: "The log has the beacon node's answer. Check that no gateway in front of it refuses the request.",
+        remedy: "The log has the beacon node's response. Check that no gateway in front of it refuses the request.",
     }
     /// This epoch's duties are not known yet.
     "duties_unknown" DutiesUnknown => {
         is: Obstacle, fault: NotKnown, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [],
         says: ("the duties of this epoch are not known yet"),
-        remedy: "It takes a moment after a start. If it lasts, the log has the beacon node's answer.",
+        remedy: "It takes a moment after a start. If it lasts, the log has the beacon node's response.",
     }
     /// The doppelganger check cannot end, because no beacon node tells who is live.
     "liveness_unknown" LivenessUnknown => {
@@ -460,7 +460,7 @@ reasons! {
 
     // The standby group.
 
-    /// etcd does not answer, or rejects requests.
+    /// etcd does not respond, or rejects requests.
     "etcd_unavailable" EtcdUnavailable { detail: String } => {
         is: Obstacle, fault: Etcd, stops: AllDuties, urgency: Page, fitness: Barred,
         explains: [&[C::StandbyNoLease, C::StandbyNotLoaded, C::StandbyCutOff, C::EtcdSlow, C::DutiesFailing], HELD_UP],
@@ -481,7 +481,7 @@ reasons! {
         says: ("{}", why.as_deref().unwrap_or("this machine has no etcd lease yet")),
         remedy: "It takes a moment after a start. If it lasts, see etcd's log and alarms.",
     }
-    /// The group's signing history is not loaded yet.
+    /// The group's slashing protection records are not loaded yet.
     "standby_not_loaded" StandbyNotLoaded => {
         is: Obstacle, fault: Nobody, stops: AllDuties, urgency: Page, fitness: Barred,
         explains: [],
@@ -551,7 +551,7 @@ reasons! {
     "beacon_node_slow" BeaconNodeSlow { millis: u64 } => {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::BeaconNodeFailsDuties, C::DutiesFailing, C::RelayFailing], HELD_UP],
-        says: ("the beacon node is slow: it took {millis} ms to answer"),
+        says: ("the beacon node is slow: it took {millis} ms to respond"),
         remedy: "Check its load and the way to it, or list a faster one in beacon.urls.",
     }
     /// Duties are late, and the remote signer was measured to be slow.
@@ -580,7 +580,7 @@ reasons! {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
         explains: [&[C::RelayFailing]],
         says: ("duties fail at this node: {failures}. {advice}"),
-        remedy: "See the logs of the beacon nodes. `capstan status` names what each does not answer, and `capstan duties --failed` has the answers.",
+        remedy: "See the logs of the beacon nodes. `capstan status` names the requests that each one fails, and `capstan duties --failed` has the responses.",
     }
     /// Recent attestations failed at the remote signer.
     "signer_fails_duties" SignerFailsDuties { failures: Failures, advice: String } => {
@@ -686,7 +686,7 @@ reasons! {
         is: Note, fault: Owner, stops: SomeDuties, urgency: Page, fitness: Eligible,
         explains: [&[C::DoppelgangerNewcomers]],
         says: (
-            "second signer: this node holds {} that somebody else signs for, such as validator {first}; have the owner stop the other client",
+            "doppelganger: this node holds {} that somebody else signs for, such as validator {first}; have the owner stop the other client",
             pluralize(*count, "validator")
         ),
         remedy: "`capstan validators` names them. Have the owner stop the other client, or remove the validator. It signs here after two silent epochs.",
@@ -771,7 +771,7 @@ reasons! {
         is: Note, fault: ExecutionClient, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
-        remedy: "Start that execution client or let it sync, and check the engine address and the JWT secret.",
+        remedy: "Start that execution client or let it sync, and check the engine URL and the JWT secret.",
     }
     /// The beacon nodes follow different branches of the chain. Duties stay with the first of beacon.urls.
     "beacon_node_other_branch" BeaconNodeOtherBranch { detail: String } => {
@@ -780,12 +780,12 @@ reasons! {
         says: ("{detail}"),
         remedy: "Find out which branch is valid, and list a node of that branch first in beacon.urls. See BEACON-NODES.md.",
     }
-    /// One beacon node reports that it is synced, but leaves some requests unanswered.
+    /// One beacon node reports that it is synced, but fails some requests.
     "beacon_node_failing" BeaconNodeFailing { detail: String } => {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
-        remedy: "Check its log and any proxy in front of it, or restart it. Other beacon nodes answer in its place. See BEACON-NODES.md.",
+        remedy: "Check its log and any proxy in front of it, or restart it. Other beacon nodes serve those requests. See BEACON-NODES.md.",
     }
     /// The chain of one beacon node could not be compared with that of the one before it, so it is not used.
     "beacon_node_unconfirmed" BeaconNodeUnconfirmed { detail: String } => {
@@ -870,12 +870,12 @@ reasons! {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
         says: (
-            "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} newly activated shares \
+            "justified epoch not known: until the synced beacon nodes serve finality_checkpoints and agree, {count} newly activated shares \
              cannot attest if the chain stops justifying epochs"
         ),
         remedy: "If it lasts, fix the beacon node that the log names.",
     }
-    /// Shares from a checkpoint do not sign, because a receipt is missing.
+    /// Shares from a registry checkpoint do not sign, because a receipt is missing.
     "shares_unproven" SharesUnproven { waiting: usize, proven: usize, detail: String } => {
         is: Note, fault: ThisMachine, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
         explains: [],
@@ -886,28 +886,28 @@ reasons! {
         ),
         remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
     }
-    /// Only a checkpoint says where an owner's fees go.
+    /// Only a registry checkpoint says where an owner's fees go.
     "fee_recipient_unproven" FeeRecipientUnproven { owners: usize } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
-        says: ("only the checkpoint names the fee recipient of {}", pluralize(*owners, "owner")),
+        says: ("only the registry checkpoint names the fee recipient of {}", pluralize(*owners, "owner")),
         remedy: "Add a source with proofs to checkpoint.sources, set execution.history_urls, or have the owner set the fee recipient again. See CHECKPOINTS.md.",
     }
-    /// The audit has found the registry's checkpoint to be wrong.
+    /// The audit has found the registry checkpoint to be wrong.
     "checkpoint_wrong" CheckpointWrong { detail: String } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
         remedy: "Remove its source from checkpoint.sources. See CHECKPOINTS.md.",
     }
-    /// The contract does not confirm some clusters or operators of the checkpoint.
+    /// The contract does not confirm some clusters or operators of the registry checkpoint.
     "checkpoint_unconfirmed" CheckpointUnconfirmed { named: Vec<String>, more: usize } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
-        says: ("in the checkpoint, and not confirmed by the contract: {}{}", named.join(", "), and_more(*more)),
-        remedy: "A true history can have these, and the audit ends the note. If they are many, compare the digest with another source's. See ODD-CLUSTERS.md.",
+        says: ("in the registry checkpoint, and not confirmed by the contract: {}{}", named.join(", "), and_more(*more)),
+        remedy: "A true contract history can have these, and the audit ends the note. If they are many, compare the digest with another source's. See ODD-CLUSTERS.md.",
     }
-    /// A source of checkpoints failed, or differed from the others.
+    /// A source of registry checkpoints failed, or differed from the others.
     "checkpoint_warning" CheckpointWarning { detail: String } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
@@ -925,7 +925,7 @@ reasons! {
     "audit_not_running" AuditNotRunning { detail: String } => {
         is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
-        says: ("registry history not verified: {detail}"),
+        says: ("contract history not verified: {detail}"),
         remedy: "Set execution.audit_requests_per_s and run `capstan reload`, if the cost is acceptable. See REGISTRY.md.",
     }
     /// The node's own host name or its port mapping does not work.

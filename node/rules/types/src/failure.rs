@@ -199,7 +199,7 @@ impl FailureReason {
             Self::SigningRefused => {
                 "Slashing protection refused the signature, or its database could not be written."
             }
-            Self::SignerFailed => "This node's remote signer refused the signature, or did not answer.",
+            Self::SignerFailed => "This node's remote signer refused the signature, or did not respond.",
             Self::HeldAfterMove => {
                 "The validator was moved here, and its former operators may still be signing on another branch, so this node did not sign."
             }
@@ -225,7 +225,7 @@ impl FailureReason {
                 "The signature was complete, but every beacon node rejected the signed object."
             }
             Self::SubmissionUnanswered => {
-                "The signature was complete, but no beacon node answered when the signed object was submitted."
+                "The signature was complete, but no beacon node responded when the signed object was submitted."
             }
         }
     }
@@ -272,7 +272,7 @@ impl FailureReason {
                 "Contact the listed operators: their share or their software is faulty. If this node is listed, check that it uses the operator key that it was registered with."
             }
             Self::NoAttestationData | Self::NoOwnValue => {
-                "Check that your beacon nodes are running, synced, reachable and fast enough. `capstan status` names each one that fails, and what it does not answer."
+                "Check that your beacon nodes are running, synced, reachable and fast enough. `capstan status` names each one that fails, and the requests that it fails."
             }
             Self::OwnValueRefused => {
                 "Check your beacon node: it serves a stale or wrong view of the chain, or has switched forks. If the beacon node is right, `capstan status` shows whether the slashing protection watermarks are ahead of the chain."
@@ -296,7 +296,7 @@ impl FailureReason {
                 "Check the beacon node's response. A beacon node that is behind, or on a different fork, rejects valid objects."
             }
             Self::SubmissionUnanswered => {
-                "Check that your beacon nodes are running and reachable. `capstan status` names each one that fails, and what it does not answer."
+                "Check that your beacon nodes are running and reachable. `capstan status` names each one that fails, and the requests that it fails."
             }
         }
     }

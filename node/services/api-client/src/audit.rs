@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use types::Open;
 use types::status::AuditState;
 
-/// The background reading that proves the registry's history after a first start, or audits a checkpoint.
+/// The background reading that proves the contract history after a first start, or audits a registry
+/// checkpoint.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Audit {
     /// `running`; `unpaced` (duties wait for it, or it has found a hole); `off`; `unasked` (it needs a hosted
@@ -18,7 +19,7 @@ pub struct Audit {
     pub requests_per_s: Option<u32>,
     /// Requests that are left, estimated from a sample. Each call of a batch counts.
     pub requests: Option<u64>,
-    /// Bytes of their answers, likewise.
+    /// Bytes of their responses, likewise.
     pub bytes: Option<u64>,
     /// Seconds that they take at this pace, if the client keeps up.
     pub seconds: Option<u64>,

@@ -24,7 +24,7 @@ pub struct Offers {
     pub checkpoints: Vec<Offer>,
 }
 
-/// A checkpoint, without its content.
+/// A registry checkpoint, without its content.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Offer {
     /// The chain id.
@@ -44,7 +44,8 @@ pub struct Offer {
     pub proofs: Option<Proofs>,
 }
 
-/// How much of a checkpoint has a receipt proof. Whoever takes it checks the proofs against the chain.
+/// How much of a registry checkpoint has a receipt proof. Whoever takes it checks the proofs against the
+/// chain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Proofs {
     /// Registrations that the contract has.

@@ -232,7 +232,7 @@ impl Client {
             if code == StatusCode::NOT_FOUND
                 && self.url.expose().path().trim_end_matches('/').ends_with("/v1")
             {
-                why.push_str("; try the address without its final /v1");
+                why.push_str("; try the URL without its final /v1");
             }
             return Err(Error::Refused { node: node(), code, why, named });
         }

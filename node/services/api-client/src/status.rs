@@ -95,7 +95,7 @@ pub struct Status {
     /// This machine in its standby group; absent if it runs alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby: Option<Standby>,
-    /// The remote signer; absent if the node signs locally, and until a beacon node has answered.
+    /// The remote signer; absent if the node signs locally, and until a beacon node has responded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signer: Option<Signer>,
     /// Beacon chain forks that this node cannot currently follow.
@@ -148,7 +148,7 @@ pub struct RegistryStatus {
     pub completeness: Completeness,
 }
 
-/// Whether the registry's history is verified, and which gaps were found.
+/// Whether the contract history is verified, and which gaps were found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
     /// Whether no event that the registry depends on is missing, as verified against block headers and the
@@ -163,13 +163,13 @@ pub struct Completeness {
     pub repaired: u64,
     /// The snapshot that the registry started from, if any.
     pub snapshot: Option<Snapshot>,
-    /// The checkpoint that the registry started or caught up from, if any.
+    /// The registry checkpoint that the node started or caught up from, if any.
     pub checkpoint: Option<Basis>,
-    /// The background reading of the history, while one is needed.
+    /// The background reading of the contract history, while one is needed.
     pub audit: Option<crate::Audit>,
 }
 
-/// The checkpoint that a registry started or caught up from.
+/// The registry checkpoint that a node started or caught up from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Basis {
     /// The checkpoint's block.
@@ -179,7 +179,7 @@ pub struct Basis {
     /// The audit result: `unread` (the registry still relies on the checkpoint), `same`, `other_block` or
     /// `other_state`.
     pub finding: Open<Finding>,
-    /// The percentage of the history before the checkpoint that has been audited.
+    /// The percentage of the contract history before the checkpoint that has been audited.
     pub audited_percent: u64,
     /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
     pub trusts_shares: bool,
@@ -304,8 +304,8 @@ pub struct ValidatorsStatus {
     pub waiting_shares: usize,
     /// Shares that cannot attest because their slashing protection watermarks are ahead of the chain.
     pub blocked_shares: usize,
-    /// Shares from a checkpoint that wait for a proof. Their state is `share_unusable`, though nothing is
-    /// known to be wrong with them.
+    /// Shares from a registry checkpoint that wait for a proof. Their state is `share_unusable`, though
+    /// nothing is known to be wrong with them.
     pub awaiting_proof: usize,
     /// Validators whose status no beacon node has reported. Their state is `not_yet_active`, though they may
     /// be active.

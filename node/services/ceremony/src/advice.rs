@@ -41,7 +41,7 @@ fn remedy(failure: &Failure, terms: &Terms) -> Option<&'static str> {
     } else if says(failure, FAILED) {
         Some(
             "the operator's log has the reason. With --execution-url the owner's signature is checked first, and `capstan dkg ping` shows \
-             whether the operator's execution client answers",
+             whether the operator's execution client responds",
         )
     } else if is_retryable(failure, |_| false) {
         Some("if a machine is overloaded, try again with a lower --at-once")

@@ -117,10 +117,7 @@ impl Operators {
             // Merged lists of two committees repeat the operators that are in both.
             let before = known.insert(entry.id, (member.clone(), url.clone()));
             if before.is_some_and(|(other, at)| other.text != member.text || at != url) {
-                return Err(usage(format!(
-                    "duplicate operator {} with a different key or address",
-                    entry.id
-                )));
+                return Err(usage(format!("duplicate operator {} with a different key or URL", entry.id)));
             }
         }
         if let Some(path) = trust.ca_file {
@@ -146,7 +143,7 @@ impl Operators {
     pub fn committee(&self, ids: &[OperatorId]) -> anyhow::Result<Committee> {
         let member = |id: &OperatorId| {
             let known = self.known.get(id).map(|(member, _)| member.clone());
-            known.ok_or_else(|| usage(format!("no address given for operator {id}")))
+            known.ok_or_else(|| usage(format!("no URL given for operator {id}")))
         };
         let members = ids.iter().map(member).collect::<Result<_, _>>()?;
         Committee::new(members).map_err(|error| usage(error.to_string()))
@@ -214,7 +211,7 @@ impl Operators {
         time_limit: Duration,
     ) -> Answer {
         let Some((_, url)) = self.known.get(&id) else {
-            return Answer::Silent("no address given".to_owned());
+            return Answer::Silent("no URL given".to_owned());
         };
         let proxied = self.proxied.as_ref().filter(|_| !http::is_local(url));
         let client = proxied.map_or(&self.client, |(_, client)| client);
@@ -280,15 +277,15 @@ async fn send_request(
 fn describe_error(error: &reqwest::Error, time_limit: Duration) -> String {
     if error.is_timeout() {
         let waited = if error.is_connect() { TIMEOUT } else { time_limit };
-        return format!("no answer within {} s", waited.as_secs());
+        return format!("no response within {} s", waited.as_secs());
     }
     let reason = http::cause(error);
     let hint = if reason.contains("not valid for name") || reason.contains("NotValidForName") {
-        " (use an address that the certificate covers, or --insecure: operators still sign their messages)"
+        " (use a URL that the certificate covers, or --insecure: operators still sign their messages)"
     } else if reason.contains("certificate") || reason.contains("UnknownIssuer") {
         " (add the CA's or the operator's certificate with --ca-file, or accept any certificate with --insecure)"
     } else if reason.contains("InvalidContentType") {
-        " (this port does not use TLS: ask the operator for its DKG address)"
+        " (this port does not use TLS: ask the operator for its DKG URL)"
     } else {
         ""
     };

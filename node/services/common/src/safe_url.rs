@@ -43,7 +43,7 @@ impl FromStr for SafeUrl {
 impl fmt::Display for SafeUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // In `user:password@host`, the user parses as the scheme.
-        let Some(host) = self.0.host_str() else { return f.write_str("(an address without a scheme)") };
+        let Some(host) = self.0.host_str() else { return f.write_str("(a URL without a scheme)") };
         // A password that contains a slash parses as host and port.
         if self.0[url::Position::BeforePath..].contains('@') {
             return write!(f, "{}://(host not shown)", self.0.scheme());
@@ -69,7 +69,7 @@ mod tests {
             ("https://me:secret@node.example:8545/v3/secret?key=secret#secret", "https://node.example:8545"),
             ("ws://[::1]:8546", "ws://[::1]:8546"),
             ("http://secret:123/45@node.example", "http://(host not shown)"),
-            ("secret:secret@node.example", "(an address without a scheme)"),
+            ("secret:secret@node.example", "(a URL without a scheme)"),
         ] {
             let url: SafeUrl = text.parse().unwrap();
             assert_eq!([url.to_string(), format!("{url:?}")], [shown; 2]);

@@ -8,8 +8,8 @@ use percent_encoding::percent_decode_str;
 use url::Url;
 use zeroize::Zeroizing;
 
-const AT_AFTER_HOST: &str = "an address has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
-const CUT_LOGIN: &str = "a login in a list has no scheme before it: begin each address with its scheme, and percent-encode , ; and spaces in a password";
+const AT_AFTER_HOST: &str = "a URL has an @ after its host: percent-encode / ? # and \\ in a password (/ is %2F), and @ in a path (%40)";
+const CUT_LOGIN: &str = "a login in a list has no scheme before it: begin each URL with its scheme, and percent-encode , ; and spaces in a password";
 
 /// Gives a bare `host:port` the scheme `http://`.
 #[must_use]
@@ -80,7 +80,7 @@ pub fn only(text: &str) -> Result<String, &'static str> {
     match split(text)?.as_slice() {
         [] => Ok(String::new()),
         [one] => Ok(with_scheme(one)),
-        _ => Err("there are several addresses: give one, and percent-encode , ; and spaces in it"),
+        _ => Err("there are several URLs: give one, and percent-encode , ; and spaces in it"),
     }
 }
 

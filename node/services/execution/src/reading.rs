@@ -194,7 +194,7 @@ async fn read_candidates(
         let mut logs = match (answer, settled) {
             (Some(Ok(logs)), _) => logs,
             (Some(Err(error)), None) => return Err(error),
-            (None, None) => return Err(inconsistent("no answer")),
+            (None, None) => return Err(inconsistent("no response")),
             // The next read starts at the failed block.
             (Some(Err(_)) | None, Some(settled)) => return Ok(Found { end: settled.clone(), ..found }),
         };

@@ -11,7 +11,7 @@ const LOCKED: &str = "this is the engine port of an execution client (usually 85
 const FORBIDDEN: &str = "it rejects this host name: allow it with --http.vhosts (Geth and Erigon, which accept any IP address), --host-allowlist (Besu) or \
  --JsonRpc.AllowedHosts (Nethermind). Otherwise check the key or login, and the port: usually http:// for 8545, ws:// for 8546, and \
  never the engine port, 8551";
-const ABSENT: &str = "there is no JSON-RPC at this address; it may be a beacon node: give an execution client's address (usually port 8545), with the path \
+const ABSENT: &str = "there is no JSON-RPC at this URL; it may be a beacon node: give an execution client's URL (usually port 8545), with the path \
  that its provider specifies. A WebSocket port (usually 8546) needs ws://";
 const NO_HTTP: &str = "it rejects this kind of request: a WebSocket port (usually 8546) needs ws://, a TLS port needs https://, and a provider may need a path";
 const NO_WEBSOCKET: &str =

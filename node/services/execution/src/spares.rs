@@ -64,7 +64,9 @@ impl Client {
             }
             while let Some(winner) = races.next().await {
                 if let Some(name) = winner {
-                    return CallError::Lost(format!("no answer to {method} in time, while {name} responds"));
+                    return CallError::Lost(format!(
+                        "no response to {method} in time, while {name} responds"
+                    ));
                 }
             }
             pending().await

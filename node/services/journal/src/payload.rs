@@ -64,7 +64,7 @@ impl PayloadCause {
     #[must_use]
     pub const fn advice(self) -> &'static str {
         match self {
-            Self::Refused => "Read the beacon node's answer, and check its log and its execution client.",
+            Self::Refused => "Read the beacon node's response, and check its log and its execution client.",
             Self::Unconfirmed => {
                 "Check the beacon nodes' logs and load, and whether this node was stopped in that slot."
             }

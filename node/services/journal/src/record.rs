@@ -84,7 +84,7 @@ types::named_enum! {
     pub enum Outcome {
         /// Not ended yet.
         Running => "running",
-        /// A beacon node answered 2xx.
+        /// A beacon node returned 2xx.
         Submitted => "submitted",
         /// The duty failed; the record says why.
         Failed => "failed",

@@ -42,7 +42,7 @@ pub struct Micros {
     pub post_quorum: Option<u64>,
     /// The signed object was sent to the beacon nodes.
     pub submit_start: Option<u64>,
-    /// A beacon node answered 2xx.
+    /// A beacon node returned 2xx.
     pub submitted: Option<u64>,
     /// The duty failed after its submission had begun. Absent otherwise.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -49,7 +49,7 @@ impl Wait {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Waited {
-    /// From the request for the duty's data to the answer.
+    /// From the request for the duty's data to the response.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub beacon_node: Option<u64>,
     /// A request to the remote signer.

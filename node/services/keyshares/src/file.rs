@@ -226,7 +226,7 @@ pub enum FileError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VersionError {
     /// Later than all that this program knows.
-    #[error("has version {0}, which is newer than this program: upgrade Capstan")]
+    #[error("has version {0}, which is newer than this binary: upgrade Capstan")]
     Newer(String),
     /// Too old, or no version at all.
     #[error("has unsupported version {0}: expected v1.1, v1.2 or v2.0; split the keys again")]

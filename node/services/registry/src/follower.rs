@@ -512,7 +512,7 @@ impl Follower {
             self.unpublished = false;
         }
         if !self.live {
-            tracing::info!(?block, "registry history synced");
+            tracing::info!(?block, "contract history synced");
             self.live = true;
         }
         let problem = staleness(client, head, self.timing.stale_after);

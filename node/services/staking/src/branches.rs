@@ -23,8 +23,8 @@ const SETTLED_EPOCHS: u64 = 256;
 const COUNTED_BLOCKS: u64 = 128;
 
 /// Chain split warning.
-pub(crate) const SPLIT_RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a second \
-     signer would get the validators slashed";
+pub(crate) const SPLIT_RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a \
+     doppelganger would get the validators slashed";
 
 pub(crate) const UNKNOWN_END: &str = "it is not known whether the validators attested until their removal";
 

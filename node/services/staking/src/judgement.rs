@@ -22,7 +22,7 @@ use crate::chain::nodes::{Activity, Answer, Listener};
 pub struct OperatorRecord {
     /// Whether it runs: by the node that hears it, or else by whether its validators attest.
     pub running: Answer,
-    /// The reason for that answer, for people.
+    /// The reason for that result, for people.
     pub running_because: String,
     /// How many of its committees attest.
     pub committees_attesting: usize,

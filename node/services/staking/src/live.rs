@@ -84,7 +84,7 @@ impl Registry {
         let lately = self.checked_liveness(beacon, keys).await?;
         if let Some(why) = lately.as_ref().and_then(|lately| describe_live(&lately.live)) {
             return Err(Error::Live(format!(
-                "{why}, and a second signer would get them slashed: {remedy}, or pass --allow-live"
+                "{why}, and a doppelganger would get them slashed: {remedy}, or pass --allow-live"
             )));
         }
         let doubt = Box::pin(self.doubt_after_removal(beacon, history, keys, lately.is_some())).await?;

@@ -120,7 +120,7 @@ async function withCheckpoint(net) {
     truncateSync(file, bytes);
     claimNamed(net, await tried("unproven"), { fault: "a checkpoint without proofs", what: "shares", words: new RegExp(`^0 of ${all} shares would sign`) });
     truncateSync(file, bytes - 1);
-    claimNamed(net, await tried("truncated"), { fault: "a truncated checkpoint", what: "trial", words: /no checkpoint was loaded/ });
+    claimNamed(net, await tried("truncated"), { fault: "a truncated checkpoint", what: "trial", words: /no registry checkpoint was loaded/ });
   } finally {
     server.close();
     server.closeAllConnections();

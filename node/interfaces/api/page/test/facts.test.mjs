@@ -35,9 +35,9 @@ test("a disk is as the node judges it, and one that was not measured is not fine
 test("the page says what the registry rests on", () => {
   const told = (finding) => {
     const completeness = { is_proven: finding !== "unread", holes: 0, repaired: 0, checkpoint: { block: 1024, digest: "0x07", finding, audited_percent: 40 } };
-    return facts({ ...STATUS, registry: { block: 2000, completeness } }).filter(({ name }) => ["Event history", "Checkpoint"].includes(name));
+    return facts({ ...STATUS, registry: { block: 2000, completeness } }).filter(({ name }) => ["Contract history", "Registry checkpoint"].includes(name));
   };
-  assert.equal(told("unread")[0].text, "from the checkpoint at block 1,024; 40 % audited");
+  assert.equal(told("unread")[0].text, "from the registry checkpoint at block 1,024; 40 % audited");
   assert.deepEqual(["same", "other_state"].map((finding) => told(finding).map(({ level }) => level)), [["good", "none"], ["watch", "good"]]);
 });
 

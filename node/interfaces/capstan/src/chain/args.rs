@@ -50,13 +50,13 @@ pub struct ChainArgs {
 /// Sources of a registry checkpoint, so that only later events are read.
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
-    /// API URL of your own node that serves checkpoints; trusted without a digest
+    /// API URL of your own node that serves registry checkpoints; trusted without a digest
     #[arg(long, value_name = "URL", conflicts_with = "checkpoint", help_heading = BASIS)]
     pub node_url: Option<String>,
     /// File with that node's API token
     #[arg(long, value_name = "FILE", requires = "node_url", help_heading = BASIS)]
     pub node_token_file: Option<PathBuf>,
-    /// Checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
+    /// Registry checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
     #[arg(long, value_name = "FILE|URL", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
     /// Expected digest of the checkpoint
@@ -64,7 +64,7 @@ pub struct BasisArgs {
     pub checkpoint_digest: Option<types::Root>,
 }
 
-const BASIS: &str = "Start from a checkpoint (takes seconds)";
+const BASIS: &str = "Start from a registry checkpoint (takes seconds)";
 
 impl BasisArgs {
     pub(crate) const fn is_given(&self) -> bool {

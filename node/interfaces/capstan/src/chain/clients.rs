@@ -34,7 +34,7 @@ async fn try_client(url: &str, network: &NetworkRules) -> Result<u64, String> {
     };
     match tokio::time::timeout(TRIAL_TIMEOUT, Box::pin(trial)).await {
         Ok(outcome) => outcome.map_err(|error| error.to_string()),
-        Err(_) => Err(format!("{url}: no answer in time")),
+        Err(_) => Err(format!("{url}: no response in time")),
     }
 }
 

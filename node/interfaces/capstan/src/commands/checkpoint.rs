@@ -14,7 +14,7 @@ use crate::output::Output;
 /// `capstan checkpoint ...`
 #[derive(Debug, Subcommand)]
 pub enum CheckpointCommand {
-    /// Write a checkpoint of a node or observer, which may be running
+    /// Write a registry checkpoint of a node or observer, which may be running
     #[command(after_long_help = "\
 The file contains only public contract data, so it can be published. All honest nodes write the
 same digest for a block.
@@ -36,7 +36,7 @@ Example:
         #[arg(long, value_name = "NUMBER")]
         block: Option<u64>,
     },
-    /// Show the digest and block of a checkpoint, or of the checkpoints that a node serves
+    /// Show the digest and block of a registry checkpoint, or of the checkpoints that a node serves
     #[command(after_long_help = "\
 A file is verified against its digest and its proofs are counted; for a URL, the advertised values
 are shown. A digest is only as trustworthy as its source.
@@ -51,7 +51,7 @@ Examples:
     },
 }
 
-/// The checkpoints of one source.
+/// The registry checkpoints of one source.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Listed {
     /// Newest first.

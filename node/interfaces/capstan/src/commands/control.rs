@@ -24,7 +24,7 @@ Example:
   capstan reload --config capstan.toml
 
 Exit codes:
-  0 reloaded   1 no node answers, or the new clients are not ready   2 configuration")]
+  0 reloaded   1 no node responds, or the new clients are not ready   2 configuration")]
 pub struct ReloadArgs {
     /// Which node
     #[command(flatten)]
@@ -43,7 +43,7 @@ Example:
   capstan drain --config capstan.toml && capstan run --config capstan.toml
 
 Exit codes:
-  0 stopped   1 no node answers, or timed out and the node keeps running   2 configuration")]
+  0 stopped   1 no node responds, or timed out and the node keeps running   2 configuration")]
 pub struct DrainArgs {
     /// Slots after the stop that must be free of proposals
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u64).range(0..=32))]
@@ -70,7 +70,7 @@ Example:
   capstan release-brake 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 --config capstan.toml
 
 Exit codes:
-  0 released   1 no node answers, or it has released nothing   2 configuration")]
+  0 released   1 no node responds, or it has released nothing   2 configuration")]
 pub struct ReleaseBrakeArgs {
     /// The owner's address, as `capstan status` shows it
     pub owner: Address,

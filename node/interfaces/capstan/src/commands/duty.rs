@@ -34,7 +34,7 @@ Examples:
   capstan duty 9123456 --data-dir data --json
 
 Exit codes:
-  0 done   1 no records for that slot, or no node answers   2 command line or configuration
+  0 done   1 no records for that slot, or no node responds   2 command line or configuration
   3 the journal is locked by an unresponsive node")]
 pub struct DutyArgs {
     /// The slot
@@ -64,7 +64,7 @@ Examples:
   capstan duties --warned --validator 412345 --config capstan.toml --json
 
 Exit codes:
-  0 done   1 no node answers   2 command line or configuration
+  0 done   1 no node responds   2 command line or configuration
   3 the journal is locked by an unresponsive node")]
 pub struct DutiesArgs {
     /// First slot; by default the range is the 64 slots up to --to-slot

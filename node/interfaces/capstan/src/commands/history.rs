@@ -255,7 +255,7 @@ pub(crate) struct Imported<'a> {
     data_dir: PathBuf,
     /// The import made the directory.
     new_folder: bool,
-    /// No node has used this history yet.
+    /// No node has used this slashing protection database yet.
     unused_history: bool,
     /// Number of imported keys.
     shares: usize,
@@ -310,7 +310,7 @@ pub(crate) struct Exported<'a> {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Shown {
-    /// The history's chain; `None` before the first start.
+    /// The database's chain; `None` before the first start.
     genesis_validators_root: Option<String>,
     shares: Vec<ShownShare>,
     /// Summed total.

@@ -44,7 +44,7 @@ Examples:
   capstan rewards --by month --owner 0xOWNER --from-day 2026-01-01 --to-day 2026-12-31 --csv
 
 Exit codes:
-  0 done   1 no node answers   2 command line or configuration")]
+  0 done   1 no node responds   2 command line or configuration")]
 pub struct RewardsArgs {
     /// How to group rows [default: clusters, then causes and operators]
     #[arg(long, value_enum)]

@@ -48,7 +48,7 @@ does.
 
 Examples:
   capstan run --check
-      shows every setting with its source; tests keys, databases, ports, nodes and the checkpoint
+      shows every setting with its source; tests keys, databases, ports, nodes and the registry checkpoint
       as a start would; says how many shares would sign, and when; exits
   capstan run --config capstan.toml
 
@@ -106,7 +106,7 @@ pub struct RunArgs {
     /// Execution client for old blocks only; repeat for several
     #[arg(long, value_name = "URL", help_heading = "Settings")]
     pub history_url: Vec<String>,
-    /// Source of a checkpoint: a file, its URL, or a node's API; repeat for several
+    /// Source of a registry checkpoint: a file, its URL, or a node's API; repeat for several
     #[arg(long, value_name = "FILE|URL", help_heading = "Settings")]
     pub checkpoint: Vec<String>,
     /// Digest of that checkpoint; without it, sources must agree

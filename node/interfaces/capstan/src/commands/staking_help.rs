@@ -230,7 +230,7 @@ The signer must be the withdrawal address of the source validators (EIP-7251). T
 and their stake moves to the target. The target's cluster is charged for that stake from the next
 oracle report on, and is liquidated if it cannot pay: deposit first. To find that cluster, the
 registrations of all owners are read and verified against the blocks. That takes minutes with your
-own execution client, and seconds with a checkpoint.
+own execution client, and seconds with a registry checkpoint.
 
 Example:
   capstan validator request consolidation --network hoodi \\

@@ -28,7 +28,7 @@ Example:
   capstan standby init --config capstan.toml
 
 Exit codes:
-  0 created   1 etcd does not answer   2 configuration
+  0 created   1 etcd does not respond   2 configuration
   3 the node is running, a group exists, or the slashing protection database may be incomplete")]
     Init(NodeArgs),
     /// Delete the group from etcd, so that this machine can run alone
@@ -41,7 +41,7 @@ Example:
   capstan standby dissolve --config capstan.toml
 
 Exit codes:
-  0 dissolved   1 etcd does not answer   2 configuration   3 a machine runs, or etcd has lost data")]
+  0 dissolved   1 etcd does not respond   2 configuration   3 a machine runs, or etcd has lost data")]
     Dissolve {
         /// Which node
         #[command(flatten)]
@@ -86,7 +86,7 @@ pub(crate) struct Created {
 /// This machine has left its standby group.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Dissolved {
-    /// False if etcd did not answer: the other machines must then stay stopped.
+    /// False if etcd did not respond: the other machines must then stay stopped.
     removed_from_etcd: bool,
 }
 
@@ -111,7 +111,7 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
             let others = if is_removed {
                 "The group was deleted from etcd."
             } else {
-                "etcd did not answer and may still hold the group: KEEP THE OTHER MACHINES STOPPED, or they will sign \
+                "etcd did not respond and may still hold the group: KEEP THE OTHER MACHINES STOPPED, or they will sign \
                  alongside this machine when etcd is back."
             };
             out.result(

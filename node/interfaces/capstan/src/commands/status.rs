@@ -31,7 +31,7 @@ Examples:
   capstan status --config capstan.toml --json
 
 Exit codes:
-  0 done, ready or not   1 no node answers, or with --ready it is not ready
+  0 done, ready or not   1 no node responds, or with --ready it is not ready
   2 command line or configuration   3 the data directory is locked by an unresponsive node")]
 pub struct StatusArgs {
     /// Exit with code 1 unless the node is ready, for health checks
@@ -140,7 +140,7 @@ fn write_signer(f: &mut fmt::Formatter<'_>, signer: &api::Signer) -> fmt::Result
         "signer      {kind} at {address}, {state}; {} loaded, {shares_missing} missing",
         plural(*shares_loaded, "share")
     )?;
-    writeln!(f, "            {signed} signed, {refused} refused, {unanswered} unanswered")?;
+    writeln!(f, "            {signed} signed, {refused} refused, {unanswered} without a response")?;
     signer.warning.iter().try_for_each(|warning| writeln!(f, "            {warning}"))
 }
 
@@ -176,13 +176,13 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
     let refused = if node.fee_recipients_refused.is_some() { ", fee recipients REFUSED" } else { "" };
     write!(f, "beacon      {}: {state}{relay}{refused}", node.name)?;
     if !node.unanswered.is_empty() {
-        write!(f, ", NO ANSWER to {}", node.unanswered.join(", "))?;
+        write!(f, ", NO RESPONSE to {}", node.unanswered.join(", "))?;
     }
     writeln!(f)
 }
 
 fn write_forks(f: &mut fmt::Formatter<'_>, forks: Option<&api::NextForks>) -> fmt::Result {
-    let Some(forks) = forks else { return writeln!(f, "forks       not known until a beacon node answers") };
+    let Some(forks) = forks else { return writeln!(f, "forks       not known until a beacon node responds") };
     for (lead, (line, lacking)) in ["forks", ""].into_iter().zip(forks.describe(unix_seconds())) {
         writeln!(f, "{lead:12}{line}")?;
         lacking.iter().try_for_each(|lack| writeln!(f, "              lacking: {}", lack.sentence))?;
@@ -427,7 +427,7 @@ clusters    4, 1 in need of attention, 1 acknowledged, 1 not known yet
         let text = StatusText(&status).to_string();
         let nodes = "\
 beacon      a: ready, relay working
-beacon      a: ready, no relay, NO ANSWER to attestation_data, events
+beacon      a: ready, no relay, NO RESPONSE to attestation_data, events
 beacon      a: ready, relay FAILING
 beacon      a: ready, relay unknown, fee recipients REFUSED
 ";

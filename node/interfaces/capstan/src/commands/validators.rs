@@ -32,7 +32,7 @@ Examples:
   capstan validators --validator 412345 --json
 
 Exit codes:
-  0 done   1 no node answers   2 command line or configuration
+  0 done   1 no node responds   2 command line or configuration
   3 the data directory is locked by an unresponsive node")]
 pub struct ValidatorsArgs {
     /// Only validators in this state

@@ -352,7 +352,7 @@ async fn certificates_are_checked_unless_told_otherwise_and_who_is_silent_is_nam
     fs::write(&file, listed).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
     let text = error.to_string();
-    assert!(text.starts_with("operator 3 did not answer") && !text.contains("operator 2"), "{text}");
+    assert!(text.starts_with("operator 3 did not respond") && !text.contains("operator 2"), "{text}");
     let plain = execution_client().replace("http:", "https:");
     fs::write(&file, fs::read_to_string(&file).unwrap().replace(&nobody, &plain)).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
@@ -377,7 +377,7 @@ async fn an_operators_own_certificate_is_believed_when_it_is_given() {
     assert!(world.command(&ping("own.pem")).await.is_err(), "under another name");
     fs::copy(certificate("own.pem"), world.path("ca.pem")).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
-    assert!(error.to_string().contains("an address that the certificate covers, or --insecure"), "{error}");
+    assert!(error.to_string().contains("a URL that the certificate covers, or --insecure"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

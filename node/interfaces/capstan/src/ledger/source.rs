@@ -61,7 +61,7 @@ impl PlaceArgs {
     /// Advice for when the node does not respond; never suggests a flag already given.
     fn advice_on_silence(&self) -> String {
         match (&self.api_url, &self.config) {
-            (Some(_), _) => "no node answers at this URL: start it, or check its address".to_owned(),
+            (Some(_), _) => "no node responds at this URL: start it, or check the URL".to_owned(),
             (None, Some(file)) => {
                 format!(
                     "the node of {} is not running: start it, or see why it ended in its log",

@@ -35,7 +35,7 @@ pub(super) fn verdict(record: &DutyRecord, account: &Account) -> Option<String> 
 fn describe_wait(Wait { party, micros }: Wait) -> String {
     let time = seconds(micros);
     match party {
-        Party::BeaconNode => format!("its beacon node took {time} to answer. Check the beacon node."),
+        Party::BeaconNode => format!("its beacon node took {time} to respond. Check the beacon node."),
         Party::RemoteSigner => {
             format!("its remote signer took {time} to sign. Check the signer and the network to it.")
         }

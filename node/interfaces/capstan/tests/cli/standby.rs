@@ -17,7 +17,7 @@ fn half_a_standby_section_is_refused_with_what_it_lacks() {
         (String::new(), "standby.etcd_urls is not set"),
         ("name = \"a\"".to_owned(), "requires standby.etcd_urls"),
         (plain.clone(), "requires standby.name"),
-        (format!("{plain}ca_file = \"ca.pem\""), "requires https addresses"),
+        (format!("{plain}ca_file = \"ca.pem\""), "requires https URLs"),
         (format!("{tls}cert_file = \"own.pem\""), "requires standby.key_file"),
         (format!("{tls}ca_file = \"network.toml\""), "holds no PEM certificate"),
         (tls.replace("//", "//user:secret@"), "must not contain a user or password"),

@@ -51,7 +51,7 @@ const ADVICE: [(&[&str], &str); 11] = [
     (&["--broadcast", "--with-weighted-attestation-data"], go_node::ALWAYS_ON),
     (&["--beacon-nodes-tls-certs", "--execution-nodes-tls-certs"], "put the certificates into ca_file"),
     (&["--testnet-dir", "--glamsterdam-epoch"], "use a network file instead"),
-    (&["--execution-ws"], "execution.urls needs no WebSocket address"),
+    (&["--execution-ws"], "execution.urls needs no WebSocket URL"),
     (&["--quic-port", "--enr-quic"], "Capstan has no QUIC"),
     (&["--http-address"], "set api.listen to listen on an address other than 127.0.0.1"),
     (

@@ -52,9 +52,7 @@ impl TryFrom<Value> for BuilderSection {
             );
         }
         if urls::split(&url)?.len() > 1 {
-            return Err(
-                "url has several addresses: give each builder an entry, or percent-encode , ; and spaces",
-            );
+            return Err("url has several URLs: give each builder an entry, or percent-encode , ; and spaces");
         }
         let parsed = Url::parse(&url)
             .ok()

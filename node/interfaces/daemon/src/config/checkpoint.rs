@@ -11,15 +11,15 @@ use super::problem::Fault;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CheckpointSection {
-    /// Checkpoint files, their URLs, or APIs of nodes that serve them.
+    /// Registry checkpoint files, their URLs, or APIs of nodes that serve them.
     pub sources: Vec<String>,
-    /// Accept only the checkpoint with this digest.
+    /// Accept only the registry checkpoint with this digest.
     pub digest: Option<String>,
     /// Sources that must agree if no digest is set.
     pub agreement: u8,
-    /// Sign with shares that only the checkpoint vouches for.
+    /// Sign with shares that only the registry checkpoint vouches for.
     pub trust_shares: bool,
-    /// Serve checkpoints on the API.
+    /// Serve registry checkpoints on the API.
     pub serve: bool,
     /// Rate limit for all downloads together.
     pub serve_mb_per_s: u64,

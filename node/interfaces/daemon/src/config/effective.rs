@@ -29,7 +29,7 @@ use super::{go_node, spelling};
 pub struct Row {
     /// The key.
     pub key: &'static str,
-    /// The value as text; addresses without passwords and paths, which may be access tokens.
+    /// The value as text; URLs without passwords and paths, which may be access tokens.
     pub value: String,
     /// `default`, the configuration file, the variable, or the flag.
     #[schemars(with = "String")]

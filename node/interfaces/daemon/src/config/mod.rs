@@ -126,7 +126,7 @@ pub struct NetworkSection {
 pub struct ExecutionSection {
     /// Execution clients (http, https, ws, wss), in order of preference.
     pub urls: Vec<String>,
-    /// Execution clients for pruned history only.
+    /// Execution clients only for the contract history that `urls` have pruned.
     pub history_urls: Vec<String>,
     /// Pace of the registry audit; 0 is off. If unset: 200, and no hosted client is asked.
     pub audit_requests_per_s: Option<u32>,
@@ -292,7 +292,7 @@ pub struct ApiSection {
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
-    /// Host names to answer under, besides `localhost`, addresses and the node's own names; for
+    /// Host names to accept, besides `localhost`, IP addresses and the node's own names; for
     /// `metrics.port` too.
     pub allowed_hosts: Vec<String>,
     /// Bearer token. Other machines need it for everything but the probes; routes that change something are
@@ -304,7 +304,7 @@ pub struct ApiSection {
     pub tls_cert_file: Option<PathBuf>,
     /// Its key (PEM).
     pub tls_key_file: Option<PathBuf>,
-    /// Names of operators for the page and the status, one `7 = Alice` a line.
+    /// Names of operators for the web UI and the status, one `7 = Alice` a line.
     pub operator_names_file: Option<PathBuf>,
 }
 

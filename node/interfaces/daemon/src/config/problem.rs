@@ -97,11 +97,9 @@ pub(super) enum Fault {
     Needs(&'static str),
     #[error("conflicts with {other}: {remedy}")]
     Conflict { other: &'static str, remedy: &'static str },
-    #[error("has {given} addresses, at most {limit} are allowed")]
+    #[error("has {given} URLs, at most {limit} are allowed")]
     TooMany { given: usize, limit: usize },
-    #[error(
-        "is {needed}, but beacon.urls has only {nodes} distinct addresses: lower it, or add beacon nodes"
-    )]
+    #[error("is {needed}, but beacon.urls has only {nodes} distinct URLs: lower it, or add beacon nodes")]
     Agreement { needed: usize, nodes: usize },
     #[error("is {given} bytes long, the limit is {limit}")]
     TooLong { given: usize, limit: usize },
@@ -135,7 +133,7 @@ pub(super) fn url_hint(text: &str) -> &'static str {
         Err(ParseError::EmptyHost) => "; its host is missing",
         Ok(_) if text.contains("://") => "",
         Ok(_) | Err(ParseError::RelativeUrlWithoutBase) => {
-            "; within one address, percent-encode , ; and spaces, and in its password also / ? # and \\"
+            "; within one URL, percent-encode , ; and spaces, and in its password also / ? # and \\"
         }
         Err(_) => "; its host is neither a name nor an IP address",
     }

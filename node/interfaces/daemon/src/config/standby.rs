@@ -33,7 +33,7 @@ impl StandbySection {
     /// run alone.
     pub(super) fn unmet(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         const URLS: &str = "standby.etcd_urls";
-        const HTTPS: &str = "https addresses in standby.etcd_urls";
+        const HTTPS: &str = "https URLs in standby.etcd_urls";
         let is_https = |url: &String| url.to_ascii_lowercase().starts_with("https:");
         let has_tls = self.is_on() && self.etcd_urls.iter().all(is_https);
         [

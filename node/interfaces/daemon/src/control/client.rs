@@ -55,7 +55,7 @@ impl Control {
             .context(coded(ErrorCode::NodeUnreachable, "the node is not responding: see its log"))?;
         ensure!(
             !line.is_empty(),
-            coded(ErrorCode::NodeUnreachable, "the node stopped before it answered: see its log")
+            coded(ErrorCode::NodeUnreachable, "the node stopped before it responded: see its log")
         );
         let unreadable =
             coded(ErrorCode::UnexpectedAnswer, "cannot parse the node's response: version mismatch");

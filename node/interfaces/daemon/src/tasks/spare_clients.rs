@@ -85,7 +85,7 @@ impl SpareClients {
             };
             let problems = check.spares().await;
             for (client, why) in problems.iter().filter(|(name, _)| !check.in_doubt.contains_key(*name)) {
-                tracing::warn!(%client, %why, "spare execution client could not take over: see its log");
+                tracing::warn!(%client, %why, "fallback execution client could not take over: see its log");
             }
             self.0.store(Arc::new(Findings { began: Some(began), problems }));
         }

@@ -138,13 +138,13 @@ impl Receivers {
                     | StatusCode::GATEWAY_TIMEOUT
             );
             *paused_until.lock() = http::retry_after(&response).map(|pause| Instant::now() + pause);
-            let why = format!("{url} answered {status}{hint}");
+            let why = format!("{url} returned {status}{hint}");
             return Err(if may_retry { Failure::Unavailable(why) } else { Failure::Refused(why) });
         }
         // A web server that answers 200 to everything is no receiver.
         if response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html"))
         {
-            return Err(Failure::Refused(format!("{url} answered with a web page")));
+            return Err(Failure::Refused(format!("{url} returned a web page")));
         }
         let answer = http::body(response, MAX_RESPONSE_BYTES).await.unwrap_or_default();
         let partial =

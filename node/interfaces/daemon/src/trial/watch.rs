@@ -137,7 +137,7 @@ async fn dial(host: String, port: u16) -> Option<(IpAddr, Result<(), String>)> {
     let address = timeout(DIAL_TIMEOUT, lookup_host((host, port))).await.ok()?.ok()?.next()?;
     let answer = match timeout(DIAL_TIMEOUT, TcpStream::connect(address)).await {
         Ok(connection) => connection.map(drop).map_err(|error| error.kind().to_string()),
-        Err(_) => Err("no answer".to_owned()),
+        Err(_) => Err("no response".to_owned()),
     };
     Some((address.ip(), answer))
 }

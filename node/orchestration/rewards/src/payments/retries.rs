@@ -37,7 +37,7 @@ impl Payments<'_> {
         let deadline = Instant::now() + Duration::from_millis(self.times.slot_millis.max(MIN_ROUND_MILLIS));
         for claim in open {
             let Ok(outcome) = timeout_at(deadline, Box::pin(self.received(claim))).await else {
-                outcomes.insert(claim.root, Err("no execution client answered in time".to_owned()));
+                outcomes.insert(claim.root, Err("no execution client responded in time".to_owned()));
                 return false;
             };
             outcomes.insert(claim.root, outcome.map_err(|error| format!("{error:#}")));

@@ -38,7 +38,7 @@ fn a_node_starts_while_its_signer_hangs_and_heals_when_that_is_back() {
     assert!(client.check(&encrypted(2).ciphertext, &share(2).share).is_err(), "no verdict on a share");
     let status = client.status();
     assert_eq!((status.shares_missing, status.unanswered), (1, 1));
-    assert!(status.problem.unwrap().to_string().contains("no answer in time"));
+    assert!(status.problem.unwrap().to_string().contains("no response in time"));
 
     drop(frozen);
     let _signer = Running::start(dir.path());

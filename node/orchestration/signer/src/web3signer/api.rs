@@ -94,7 +94,7 @@ impl Web3Api {
         match self.send_with_retry(|| self.request(Method::GET, "upcheck")).await?.0 {
             status if status.is_success() => Ok(begun.elapsed()),
             status => Err(SignerError::Unfit(format!(
-                "/upcheck answers {status}: check signer.web3signer_url and web3signer's --http-host-allowlist"
+                "/upcheck returns {status}: check signer.web3signer_url and web3signer's --http-host-allowlist"
             ))),
         }
     }
@@ -171,7 +171,7 @@ async fn send(pool: &http::Pool, request: RequestBuilder) -> Result<(StatusCode,
     let status = response.status();
     match status.as_u16() {
         429 => return Err(SignerError::Busy),
-        408 | 502..=504 => return Err(SignerError::Unreachable(format!("its address answers {status}"))),
+        408 | 502..=504 => return Err(SignerError::Unreachable(format!("its URL returns {status}"))),
         _ => {}
     }
     match http::body(response, MAX_RESPONSE_BYTES).await {

@@ -60,9 +60,9 @@ impl GloasSupport {
                 "it is too old for Gloas: upgrade it to 26.9.0 or newer".to_owned()
             }
             Ok(Reply::Refused(status)) => format!(
-                "it answers {status} to a Gloas request: check that its --network has the fork, which may need a newer release"
+                "it returns {status} to a Gloas request: check that its --network has the fork, which may need a newer release"
             ),
-            Err(error) => format!("it did not answer a Gloas request ({error})"),
+            Err(error) => format!("it did not respond to a Gloas request ({error})"),
         };
         let why = format!(
             "from epoch {epoch} on web3signer cannot sign aggregates, payload attestations and proposer preferences, and perhaps blocks; {cause}"

@@ -55,7 +55,7 @@ pub(super) fn permanent(why: impl std::fmt::Display) -> Failure {
 }
 
 pub(super) fn timed_out() -> Failure {
-    Failure::Transient(format!("no answer within {} s", QUERY_TIMEOUT.as_secs()))
+    Failure::Transient(format!("no response within {} s", QUERY_TIMEOUT.as_secs()))
 }
 
 fn transport_error(error: &reqwest::Error) -> Failure {
@@ -90,7 +90,7 @@ pub(super) async fn get(url: &Url, redirects: Redirects, first: u64) -> Result<R
             }
             let location = answer.headers().get(header::LOCATION).and_then(|text| text.to_str().ok());
             at = location.and_then(|location| redirect_target(&at, location)).ok_or_else(|| {
-                permanent(format!("HTTP {code} redirect to an address without TLS: download the file"))
+                permanent(format!("HTTP {code} redirect to a URL without TLS: download the file"))
             })?;
         }
         Err(permanent("too many redirects: download the file"))

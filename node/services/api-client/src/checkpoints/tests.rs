@@ -191,7 +191,7 @@ async fn a_source_that_never_answers_is_given_up() {
         std::fs::write(dir.path(name), honest().1).unwrap();
         Source::File(dir.path(name))
     });
-    has(&dir.fetch(&[&mute, &one, &two], None).await.unwrap(), "no answer within");
+    has(&dir.fetch(&[&mute, &one, &two], None).await.unwrap(), "no response within");
 }
 
 /// The honest checkpoint with a proof after it, and the stream of that proof.

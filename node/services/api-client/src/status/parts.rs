@@ -30,7 +30,7 @@ pub struct BeaconNode {
     /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused
     /// none since it last took them.
     pub fee_recipients_refused: Option<String>,
-    /// The version that the beacon node reports; null until it has answered.
+    /// The version that the beacon node reports; null until it has responded.
     pub version: Option<String>,
     /// The newest head seen at the beacon node.
     pub head_slot: Option<u64>,
@@ -48,13 +48,13 @@ types::named_enum! {
     #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
     #[serde(rename_all = "snake_case")]
     pub enum Relay {
-        /// A relay has answered through the beacon node.
+        /// A relay has responded through the beacon node.
         Working => "working",
         /// The beacon node says that it has no relay.
         None => "none",
         /// No registration gets through to a relay.
         Failing => "failing",
-        /// No recent answer tells, the beacon node is down, or the chain is in Gloas and uses no relay.
+        /// No recent response tells, the beacon node is down, or the chain is in Gloas and uses no relay.
         #[default]
         #[serde(other)]
         Unknown => "unknown",
@@ -273,7 +273,7 @@ pub struct Standby {
     pub is_eligible: bool,
     /// Incremented by each failover; null while the group cannot be read.
     pub fencing_number: Option<u64>,
-    /// The running machines, this one included; empty while etcd does not answer.
+    /// The running machines, this one included; empty while etcd does not respond.
     pub machines: Vec<StandbyMachine>,
     /// How often this machine has become active since its start.
     pub takeovers: u64,

@@ -18,11 +18,11 @@ pub(crate) type Result<T, E = BeaconError> = std::result::Result<T, E>;
 pub enum SettingsError {
     /// No URL is set.
     #[error(
-        "no beacon node is configured: set beacon.urls to at least one address such as http://127.0.0.1:5052"
+        "no beacon node is configured: set beacon.urls to at least one URL such as http://127.0.0.1:5052"
     )]
     NoUrls,
     /// An invalid URL. The message omits it, as it may hold a password.
-    #[error("beacon.urls[{position}] is not an http or https address: {why}")]
+    #[error("beacon.urls[{position}] is not an http or https URL: {why}")]
     BadUrl {
         /// Position in the list, from 0.
         position: usize,
@@ -30,7 +30,7 @@ pub enum SettingsError {
         why: &'static str,
     },
     /// More URLs than the limit.
-    #[error("beacon.urls has {given} addresses, at most {limit} are supported: remove some")]
+    #[error("beacon.urls has {given} URLs, at most {limit} are supported: remove some")]
     TooManyUrls {
         /// Number of URLs.
         given: usize,
@@ -531,9 +531,9 @@ impl fmt::Display for NodeName {
 /// Names the timeout only if it was hit.
 fn wanted(budget: &Duration, attempts: &[(NodeName, CallError)]) -> String {
     if attempts.iter().any(|(_, error)| matches!(error, CallError::Timeout | CallError::Busy)) {
-        format!("an answer within {budget:?}")
+        format!("a response within {budget:?}")
     } else {
-        "a usable answer".to_owned()
+        "a usable response".to_owned()
     }
 }
 
@@ -633,7 +633,7 @@ mod tests {
         };
         assert_eq!(
             error.to_string(),
-            "attestation_data: no beacon node gave an answer within 1s: http://a:1: request timed out; http://b:2: HTTP 503: syncing"
+            "attestation_data: no beacon node gave a response within 1s: http://a:1: request timed out; http://b:2: HTTP 503: syncing"
         );
         assert!(!error.is_syncing(), "a node that timed out says nothing about syncing");
     }

@@ -221,7 +221,7 @@ impl fmt::Display for ForkNotice {
                 "a beacon node lacks the fork {fork}, which starts at epoch {epoch} ({date}): {nodes}. Upgrade it, or remove it from \
                  beacon.urls: it is excluded from one epoch before the fork, and {}",
                 if *is_short {
-                    "too few of the others answer (beacon.agreement)"
+                    "too few of the others respond (beacon.agreement)"
                 } else if *are_most {
                     "since most beacon nodes lack the fork, all duties stop at their first block after the fork"
                 } else {

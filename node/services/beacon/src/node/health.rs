@@ -261,11 +261,11 @@ impl Health {
                 ": it requires a login, as in http://user:password@host:port, or this is the engine port of an execution client"
             }
             404 | 405 | 501 => {
-                ": there is no Beacon API at this address; it may be an execution client. Give a beacon node's HTTP address (usually \
+                ": there is no Beacon API at this URL; it may be an execution client. Give a beacon node's HTTP URL (usually \
                  port 5052, 5051, 3500 or 9596), without an endpoint path"
             }
             _ if matches!(error, CallError::Malformed(_)) => {
-                ": this may not be a beacon node; give a beacon node's HTTP address (usually port 5052, 5051, 3500 or 9596)"
+                ": this may not be a beacon node; give a beacon node's HTTP URL (usually port 5052, 5051, 3500 or 9596)"
             }
             _ => "",
         };
@@ -330,7 +330,7 @@ impl Health {
         } else if sync.execution_offline && (sync.optimistic || stands_still) {
             let state = if sync.optimistic { "is optimistic" } else { "cannot verify or build blocks" };
             Some(format!(
-                "execution client offline: the beacon node {state}. Start its execution client, and check the engine address and JWT secret"
+                "execution client offline: the beacon node {state}. Start its execution client, and check the engine URL and JWT secret"
             ))
         } else if sync.optimistic {
             Some(

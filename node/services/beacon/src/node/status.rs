@@ -38,7 +38,7 @@ pub(crate) fn why_left_out(belief: &Belief, node: NodeId) -> Option<&'static str
 pub(crate) fn describe_unanswered(unanswered: &[Unanswered]) -> String {
     let calls: Vec<_> = unanswered.iter().map(|one| format!("{} ({})", one.call, one.why)).collect();
     format!(
-        "does not answer {}, although it reports that it is synced. Check its log and any proxy in front of it, or restart it",
+        "does not respond to {}, although it reports that it is synced. Check its log and any proxy in front of it, or restart it",
         calls.join(", ")
     )
 }

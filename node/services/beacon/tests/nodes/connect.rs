@@ -223,7 +223,7 @@ async fn addresses_are_checked_and_never_repeated() {
 async fn a_node_that_refuses_says_why_and_what_to_do() {
     for (status, remedy) in [
         (401, "it requires a login"),
-        (404, "there is no Beacon API at this address"),
+        (404, "there is no Beacon API at this URL"),
         (405, "it may be an execution client"),
         (501, "it may be an execution client"),
     ] {

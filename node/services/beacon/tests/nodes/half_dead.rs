@@ -177,7 +177,7 @@ async fn the_ill_node_is_named_until_it_answers_again() {
         let nodes = connect(&settings).await;
         first.on(PATH_DATA, fault);
         let asked_until = async |is_named: bool| {
-            while notes(&nodes).contains(&format!("{}: does not answer attestation_data", first.url))
+            while notes(&nodes).contains(&format!("{}: does not respond to attestation_data", first.url))
                 != is_named
             {
                 voter(&nodes).await;
@@ -201,7 +201,7 @@ async fn a_spare_that_cannot_be_compared_is_not_said_to_be_on_another_branch() {
     let nodes = connect(&hedging(&[&first, &spare])).await;
     until("it is left out", async || voter(&nodes).await == Some(first.url.clone())).await;
     assert_eq!(standing(&nodes, &spare).name(), "unconfirmed");
-    let named = format!("{}: does not answer header", spare.url);
+    let named = format!("{}: does not respond to header", spare.url);
     until("its headers are named", async || notes(&nodes).contains(&named)).await;
 }
 
@@ -280,7 +280,7 @@ async fn a_node_that_keeps_failing_submissions_gives_no_verdict_on_them() {
     let nodes = connect(&hedging(&[&ill, &busy])).await;
     ill.on(PATH_SYNC_MESSAGES, refusal(500, "ill"));
     let named = async {
-        while !notes(&nodes).contains("does not answer submit_sync_messages") {
+        while !notes(&nodes).contains("does not respond to submit_sync_messages") {
             assert!(submit(&nodes).await.unwrap().refused.is_empty());
             sleep(HEDGE).await;
         }

@@ -319,7 +319,7 @@ async fn a_first_node_that_never_shows_a_head_has_no_say_like_one_that_is_down()
     let nodes = connect(&probing(&[&first, &spare])).await;
     assert_eq!(voter(&nodes).await, Some(spare.url.clone()));
     let is_named =
-        |text: &str| text.contains(&format!("{}: does not answer", first.url)) && text.contains("header");
+        |text: &str| text.contains(&format!("{}: does not respond", first.url)) && text.contains("header");
     until("it is named", async || nodes.status().notes().iter().any(|note| is_named(&note.text))).await;
 }
 

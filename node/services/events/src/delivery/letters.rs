@@ -16,7 +16,7 @@ const MAX_LETTERS: u64 = 1_000;
 pub struct DeadLetter {
     /// The subscriber that refused the event.
     pub subscriber: String,
-    /// The last answer.
+    /// The last response.
     pub reason: String,
     /// When the event was refused.
     #[schemars(extend("format" = "date-time"))]

@@ -69,7 +69,9 @@ impl Upnp {
         options.broadcast_address = self.search;
         // The library rejects a loopback router unless it is listed.
         options.allowed_gateway_ips.extend(Some(self.search.ip()).filter(|ip| !ip.is_multicast()));
-        Box::pin(search_gateway(options)).await.map_err(|error| describe_refusal("no router answers", &error))
+        Box::pin(search_gateway(options))
+            .await
+            .map_err(|error| describe_refusal("no router responds", &error))
     }
 }
 

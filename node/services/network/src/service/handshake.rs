@@ -80,7 +80,7 @@ impl Service {
                 }
             }
             Event::OutboundFailure { peer, error, .. } => {
-                debug!(%peer, %error, "the peer did not answer the handshake");
+                debug!(%peer, %error, "the peer did not respond to the handshake");
                 match error {
                     OutboundFailure::Timeout | OutboundFailure::Io(_) => {
                         self.disconnect_unless_settled(peer, DisconnectReason::HandshakeTimeout);

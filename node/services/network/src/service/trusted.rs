@@ -28,7 +28,7 @@ impl Service {
 /// Why a dial has failed, for the operator.
 pub(super) fn describe_dial_error(error: &DialError) -> String {
     if let DialError::WrongPeerId { obtained, .. } = error {
-        format!("a different peer answers at its address: {obtained}")
+        format!("a different peer responds at its address: {obtained}")
     } else if let DialError::Transport(attempts) = error
         && let Some((address, error)) = attempts.first()
     {

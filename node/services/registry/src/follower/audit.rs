@@ -99,7 +99,7 @@ impl ResyncTask {
             self.estimate_cost(terms, None, sampled).await;
             self.report_no_history(terms, sampled, None);
         } else {
-            tracing::info!("registry history is not verified: `execution.audit_requests_per_s` is 0");
+            tracing::info!("contract history is not verified: `execution.audit_requests_per_s` is 0");
         }
         std::future::pending::<()>().await;
     }
@@ -174,11 +174,11 @@ impl ResyncTask {
                         .audit
                         .and_then(|audit| audit.seconds())
                         .map(|seconds| seconds.div_ceil(60)),
-                    "estimated cost of verifying registry history"
+                    "estimated cost of verifying contract history"
                 );
             }
             Some(Err(error)) => {
-                tracing::debug!(%error, "the cost of verifying registry history is not known");
+                tracing::debug!(%error, "the cost of verifying contract history is not known");
             }
             None => {}
         }
@@ -189,13 +189,13 @@ impl ResyncTask {
         if terms.excludes_hosted() && !matches!(sampled, Some(Err(ReadError::Pruned(_)))) {
             self.update_status(|audit| audit.state = AuditState::Unasked);
             tracing::warn!(
-                "registry history is not verified on a hosted execution client: set `execution.audit_requests_per_s` to ask for it"
+                "contract history is not verified on a hosted execution client: set `execution.audit_requests_per_s` to ask for it"
             );
         } else {
             self.update_status(|audit| audit.state = AuditState::NoHistory);
             tracing::warn!(
                 block,
-                "cannot verify registry history: no execution client has the old logs. Add a client with full log history to `execution.history_urls`"
+                "cannot verify contract history: no execution client has the old logs. Add a client with full log history to `execution.history_urls`"
             );
         }
     }

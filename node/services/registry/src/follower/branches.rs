@@ -199,7 +199,7 @@ impl Follower {
             } else if self.keeper.as_ref().is_some_and(Keeper::is_proven) {
                 "resyncing the contract's history to serve checkpoints; duties continue"
             } else {
-                "verifying registry history in the background; duties continue"
+                "verifying contract history in the background; duties continue"
             }));
         }
         match self.finished_resync(Duration::ZERO).await {
@@ -307,7 +307,7 @@ impl Follower {
 /// Logs the snapshot's errors, as of the current block.
 fn log_snapshot_difference(difference: &Difference) {
     let Difference { added, removed, changed, operators, shares, owners } = difference;
-    tracing::info!(shares, "registry history synced; replacing the snapshot");
+    tracing::info!(shares, "contract history synced; replacing the snapshot");
     let is_right = [added, removed, changed].iter().all(|list| list.is_empty());
     if is_right && (*operators, *owners) == (0, 0) {
         return;
@@ -326,7 +326,7 @@ fn log_difference(difference: &Difference, is_same_chain: bool) {
     if !is_same_chain {
         tracing::warn!(?difference, "registry resynced after the reorg");
     } else if difference.is_none() {
-        tracing::info!("registry history is complete: every block was verified against its header");
+        tracing::info!("contract history is complete: every block was verified against its header");
     } else {
         let Difference { operators, shares, owners, .. } = difference;
         tracing::warn!(

@@ -281,7 +281,7 @@ impl Follower {
         self.publish_basis();
         let (added, removed, changed) =
             (difference.added.len(), difference.removed.len(), difference.changed.len());
-        tracing::info!(block, %digest, added, removed, changed, "registry loaded from a checkpoint; its history is not audited yet");
+        tracing::info!(block, %digest, added, removed, changed, "registry loaded from a checkpoint; the contract history is not audited yet");
         self.report_proofs(missing);
         if newer_than.is_some() {
             tracing::warn!(

@@ -323,7 +323,7 @@ impl Resync {
             tracing::warn!(
                 first,
                 last = range.end.number,
-                "the execution client's log index is incomplete: verifying registry history again, with receipts for every event"
+                "the execution client's log index is incomplete: verifying contract history again, with receipts for every event"
             );
             return self.restart(Some(Plan { confirmed: None, has_hole })).await.map(|()| true);
         }

@@ -20,7 +20,7 @@ pub use types::status::AuditState;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// No execution client answered yet.
-    #[error("no execution client has answered yet")]
+    #[error("no execution client has responded yet")]
     Starting,
     /// A call failed.
     #[error("execution client {url}: {reason}")]
@@ -76,13 +76,13 @@ pub enum Problem {
         reason: String,
     },
     /// The history is being synced.
-    #[error("syncing registry history")]
+    #[error("syncing contract history")]
     Syncing,
     /// Restored from a snapshot; nothing is signed until verified.
-    #[error("syncing registry history: nothing is signed until the snapshot is verified")]
+    #[error("syncing contract history: nothing is signed until the snapshot is verified")]
     FromSnapshot,
     /// Neither the logs nor a checkpoint are available.
-    #[error("no checkpoint was loaded: {reason}")]
+    #[error("no registry checkpoint was loaded: {reason}")]
     Checkpoint {
         /// Why.
         reason: String,

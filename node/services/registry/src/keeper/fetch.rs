@@ -88,7 +88,7 @@ fn decode_range(client: &Client, found: Found, last: u64, is_proven: bool) -> Ra
     }
     if found.end.number() < last && client.is_report_due() {
         let block = found.end.number();
-        tracing::info!(client = %found.client, block, last, is_proven, "syncing registry history");
+        tracing::info!(client = %found.client, block, last, is_proven, "syncing contract history");
     }
     let blocks = found.blocks.into_iter().map(|found| decode_block(&found)).collect();
     Range {

@@ -106,7 +106,7 @@ impl Registry {
             found.warnings.iter().for_each(|warning| self.out.warn(warning));
             let block = BlockRef { number: found.head.block, hash: found.head.block_hash };
             self.out.note(format_args!(
-                "starting from the checkpoint at block {}, digest {}",
+                "starting from the registry checkpoint at block {}, digest {}",
                 block.number, found.head.digest
             ));
             let oldest = self.coverage(block.number.saturating_add(1)).await?.first;

@@ -341,7 +341,7 @@ pub enum ChainError {
     },
     /// The events that were read end before the account's latest transaction, or before the head.
     #[error(
-        "the history of {account} up to block {block} is out of date: the execution client lags, or the account has a newer or pending transaction. Run the command again, or use another client"
+        "the contract history of {account} up to block {block} is out of date: the execution client lags, or the account has a newer or pending transaction. Run the command again, or use another client"
     )]
     Outdated {
         /// The calling account.
@@ -384,7 +384,7 @@ pub enum ChainError {
     Logs(#[from] execution::LogsError),
     /// The client has dropped events that are needed.
     #[error(
-        "the execution client has pruned the registry events of block {block}: start from a checkpoint with --node-url (your \
+        "the execution client has pruned the registry events of block {block}: start from a registry checkpoint with --node-url (your \
          own node) or --checkpoint (files or URLs), point --execution-url at a client that keeps all receipts, or add one \
          to execution.history_urls in the configuration"
     )]
@@ -397,7 +397,7 @@ pub enum ChainError {
     NoCheckpoint(#[from] api_client::checkpoints::FetchError),
     /// The client lacks events that came after the checkpoint.
     #[error(
-        "the checkpoint is too old: the execution client has pruned the events after block {block}. Use a newer checkpoint; a \
+        "the registry checkpoint is too old: the execution client has pruned the events after block {block}. Use a newer checkpoint; a \
          node that serves this one is behind"
     )]
     OldCheckpoint {
@@ -406,7 +406,7 @@ pub enum ChainError {
     },
     /// The client does not have the checkpoint's block.
     #[error(
-        "the checkpoint's block {block} is not in the execution client's chain: wait if the client is syncing, or give another checkpoint"
+        "the registry checkpoint's block {block} is not in the execution client's chain: wait if the client is syncing, or give another checkpoint"
     )]
     CheckpointNotInChain {
         /// Its number.
@@ -414,7 +414,7 @@ pub enum ChainError {
     },
     /// The checkpoint plus later events does not match the contract's state.
     #[error(
-        "the checkpoint does not match the contract: {what}. If the account has just sent a transaction, run the command again; \
+        "the registry checkpoint does not match the contract: {what}. If the account has just sent a transaction, run the command again; \
          otherwise use other checkpoint sources"
     )]
     FalseCheckpoint {
@@ -506,7 +506,7 @@ impl ChainError {
 
 const fn advice(cause: &CallError) -> &'static str {
     match cause {
-        CallError::Unreadable(_) => "Check that this is the JSON-RPC address of an execution client",
+        CallError::Unreadable(_) => "Check that this is the JSON-RPC URL of an execution client",
         CallError::Status(_)
         | CallError::Throttled
         | CallError::Refused { .. }

@@ -213,7 +213,7 @@ impl History {
         let Some(ids) = self.first_mismatch(registry, &clusters).await? else { return Ok(self) };
         registry.out.warn(format_args!(
             "the execution client's logs do not match the validators of cluster {}: verifying them against the \
-             blocks. A checkpoint (--node-url, --checkpoint) makes that quick",
+             blocks. A registry checkpoint (--node-url, --checkpoint) makes that quick",
             listed(&ids)
         ));
         Box::pin(Self::read(registry, self.owner, operators, Proof::Whole)).await

@@ -62,7 +62,7 @@ pub enum Listener {
 pub struct Activity {
     /// Whether it was online in the last epoch.
     pub heard: Answer,
-    /// The reason for that answer.
+    /// The reason for that result.
     pub heard_because: String,
     /// The slot of its latest message.
     pub last_heard_slot: Option<u64>,

@@ -212,7 +212,7 @@ mod tests {
     fn a_client_that_answered_is_not_suspected_of_being_down() {
         let web_page = CallError::Unreadable("malformed".to_owned());
         for (error, expected) in [
-            (web_page, "JSON-RPC address"),
+            (web_page, "JSON-RPC URL"),
             (CallError::Status(503), "Try again later"),
             (CallError::Throttled, "Try again later"),
         ] {

@@ -116,7 +116,7 @@ struct Shared {
 /// The check's result.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Report {
-    /// The worst answer of all validators.
+    /// The worst result of all validators.
     pub ready: Answer,
     /// Sorted with the worst last.
     checks: Vec<Shared>,

@@ -31,7 +31,7 @@ pub(super) async fn payer_history(
     let mut history = read(account, Proof::None).await?;
     if !limits.trust_logs && history.unchecked_blocks > 0 {
         registry.out.note(format_args!(
-            "verifying all registrations against the blocks, to find the target's cluster. A checkpoint (--node-url, --checkpoint) \
+            "verifying all registrations against the blocks, to find the target's cluster. A registry checkpoint (--node-url, --checkpoint) \
              makes that quick, and --trust-logs skips it"
         ));
         let owner = holder(&read(holder(&history), proof).await?);

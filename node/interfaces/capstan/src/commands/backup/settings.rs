@@ -141,7 +141,7 @@ fn address_without_secrets(address: &str, placeholder: &str) -> Option<(String, 
     // A password with a slash parses as host, port and path.
     let is_clear = |url: &Url| url.has_host() && !url[url::Position::BeforePath..].contains('@');
     let Some(url) = Url::parse(&address).ok().filter(is_clear) else {
-        let whole = (format!("https://{placeholder}.invalid/{placeholder}"), "the whole address".to_owned());
+        let whole = (format!("https://{placeholder}.invalid/{placeholder}"), "the whole URL".to_owned());
         return address.contains(['/', '?', '@']).then_some(whole);
     };
     let mut bare = url.clone();

@@ -28,10 +28,10 @@ use crate::output::Output;
 /// Which operators, and how to reach them.
 #[derive(Debug, Clone, Args)]
 pub struct ReachArgs {
-    /// Operators with their keys and addresses: the operators_info.json of ssv-dkg
+    /// Operators with their keys and URLs: the operators_info.json of ssv-dkg
     #[arg(long, value_name = "FILE", required_unless_present = "operator_url")]
     pub operators_file: Option<PathBuf>,
-    /// An operator's address; its key is read from the chain. Repeat for each
+    /// An operator's URL; its key is read from the chain. Repeat for each
     #[arg(long, value_name = "ID=URL", value_parser = parse_operator_url)]
     pub operator_url: Vec<(OperatorId, String)>,
     /// Configuration of a node, for its network and execution clients; flags override it. By default the file

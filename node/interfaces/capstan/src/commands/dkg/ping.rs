@@ -24,7 +24,7 @@ use crate::output::Output;
 /// `capstan dkg ping`
 #[derive(Debug, Args)]
 pub struct PingArgs {
-    /// Operators with their keys and addresses: the operators_info.json of ssv-dkg
+    /// Operators with their keys and URLs: the operators_info.json of ssv-dkg
     #[arg(long, value_name = "FILE")]
     pub operators_file: PathBuf,
     /// Ping only these operators
@@ -58,7 +58,7 @@ pub struct Pinged {
 pub struct Pong {
     /// Its id.
     pub id: OperatorId,
-    /// Its address.
+    /// Its URL.
     pub url: String,
     /// Its protocol version; `None` without a valid response.
     pub version: Option<String>,

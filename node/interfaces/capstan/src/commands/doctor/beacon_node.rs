@@ -147,7 +147,7 @@ async fn check_one(
         ).failed_because(offline),
         Grade::Failed.on_error(
             "beacon validators",
-            validators.map(|_| format!("{name}: answers")),
+            validators.map(|_| format!("{name}: responds")),
             "duties cannot be fetched without this route: allow POST or GET /eth/v1/beacon/states/head/validators through every proxy",
         ).with_code(Code::ValidatorsUnknown),
         Grade::at_most(latency.as_millis(), 100, 1_000).of(
@@ -188,12 +188,12 @@ fn liveness_finding(
         );
         return Grade::Warning.of(WHAT, detail, "keep a beacon node of another client in beacon.urls");
     }
-    Grade::Ok.of(WHAT, format!("{name}: answers"), "")
+    Grade::Ok.of(WHAT, format!("{name}: responds"), "")
 }
 
 fn relay_finding(name: &impl Display, state: &RelayState) -> Finding {
     let (grade, detail, advice) = match state {
-        RelayState::Working => (Grade::Ok, "a relay answers".to_owned(), ""),
+        RelayState::Working => (Grade::Ok, "a relay responds".to_owned(), ""),
         RelayState::None => (
             Grade::Warning,
             "no MEV relay configured, builds blocks locally".to_owned(),
@@ -206,7 +206,7 @@ fn relay_finding(name: &impl Display, state: &RelayState) -> Finding {
         ),
         RelayState::Unknown => (
             Grade::Skipped,
-            "its answer does not tell whether a relay works".to_owned(),
+            "its response does not tell whether a relay works".to_owned(),
             "`capstan status` shows the relay's state once a registration or a builder's block has shown it",
         ),
     };
@@ -231,7 +231,7 @@ async fn check_together(
     }
     if nodes.status().head_slot().is_none() {
         return Ok(["forks", "clock"]
-            .map(|what| Grade::Skipped.of(what, "no beacon node answers", REACH_IT))
+            .map(|what| Grade::Skipped.of(what, "no beacon node responds", REACH_IT))
             .into());
     }
     // Head events can expose a wrong `Date`.

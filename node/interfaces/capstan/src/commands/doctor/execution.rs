@@ -98,7 +98,7 @@ async fn check_one(
             "execution receipts",
             format!(
                 "{name}: {} eth_getBlockReceipts",
-                if has_receipts { "answers" } else { "does not answer" }
+                if has_receipts { "answers" } else { "does not respond" }
             ),
             "upgrade the client or allow this method: it is required on chains without bloom filters",
         ),
@@ -123,7 +123,7 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
     };
     let read = read.map(|()| format!("{name}: has the contract's first block, {first}"));
     Grade::Failed
-        .on_error(what, read, "check that the client answers eth_getLogs and eth_getBlockReceipts")
+        .on_error(what, read, "check that the client serves eth_getLogs and eth_getBlockReceipts")
         .failed_because(unavailable_reason)
 }
 

@@ -97,7 +97,7 @@ async fn check_execution(url: &Url, fork: &NextFork, rules: &NetworkRules) -> Op
         }
         None => {
             let advice = "look in its release notes whether it has the fork";
-            Grade::Skipped.of(WHAT, format!("{name}: does not answer eth_config"), advice)
+            Grade::Skipped.of(WHAT, format!("{name}: does not respond to eth_config"), advice)
         }
     })
 }

@@ -52,8 +52,8 @@ pub(super) async fn check_old_headers(client: &Probe, rules: &NetworkRules) -> O
     (client.has_header(rules.deploy_block).await == Some(false)).then(|| {
         Grade::Warning.of(
             "execution headers",
-            format!("{}: has no old headers, so it cannot check the receipt proofs of a checkpoint", client.name),
-            "to start from a checkpoint, have a client with all headers in execution.urls; Reth needs its debug API for that",
+            format!("{}: has no old headers, so it cannot check the receipt proofs of a registry checkpoint", client.name),
+            "to start from a registry checkpoint, have a client with all headers in execution.urls; Reth needs its debug API for that",
         )
     })
 }

@@ -49,9 +49,9 @@ const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
 #[command(after_long_help = "\
 Checks disk, memory, CPU, open files, keys, execution clients, beacon nodes, forks, clock and the
 registration, and says what to do about each problem. If the node is stopped, tries its databases
-and its checkpoint as a start would, and says how many shares would sign, and when. If it is
-running, checks its readiness, lag, peers, committees and inbound reachability; a node that is not
-ready fails the check. Ends with the first cause, the same that `capstan status` names. Run this
+and its registry checkpoint as a start would, and says how many shares would sign, and when. If it
+is running, checks its readiness, lag, peers, committees and inbound reachability; a node that is
+not ready fails the check. Ends with the first cause, the same that `capstan status` names. Run this
 command as the node's user; it changes nothing.
 
 Example:
@@ -223,12 +223,12 @@ fn findings_without_api(config: &NodeConfig, denial: Option<anyhow::Error>) -> V
     let address = SocketAddr::new(config.api.listen, config.api.port);
     let silent = Grade::Failed.of(
         Topic::Node.name(),
-        format!("the node is running, but no API for this operator answers at {address}"),
+        format!("the node is running, but no API for this operator responds at {address}"),
         "restart the node if [api] or the key has changed since it started; otherwise it may be starved of CPU: see \
          `processor` above, and the node's log",
     );
     let skipped =
-        |what| Grade::Skipped.of(what, "requires the node's API", "run this again when the API answers");
+        |what| Grade::Skipped.of(what, "requires the node's API", "run this again when the API responds");
     let denied =
         |why| Grade::Failed.of(Topic::Node.name(), why, "restart the node if [api] or its token has changed");
     std::iter::once(denial.map_or(silent, denied)).chain(NEED_THE_NODE.map(skipped)).collect()

@@ -92,7 +92,7 @@ fn failed_lookup_finding(problems: &[ChainError]) -> Finding {
     match problems.iter().find(has_answered) {
         Some(ChainError::Pruned { .. }) => pruned_finding(),
         Some(error) => {
-            let advice = "the execution client answers, but not with what this check needs: fix what is named here, or \
+            let advice = "the execution client responds, but not with what this check needs: fix what is named here, or \
                           run this again while the node is running";
             Grade::Skipped.of(WHAT, with_setting_names(error), advice)
         }

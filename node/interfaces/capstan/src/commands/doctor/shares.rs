@@ -64,7 +64,8 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
         return unregistered();
     }
     let minutes = rehearsal.wait.as_secs().div_ceil(60);
-    let when = format!("within {} after the checkpoint is loaded{IF_NEEDED}", plural(minutes, "minute"));
+    let when =
+        format!("within {} after the registry checkpoint is loaded{IF_NEEDED}", plural(minutes, "minute"));
     let faults: Vec<_> = not_signing.iter().map(|(_, fault)| fault.to_string()).collect();
     let mut detail = describe_counts(signing.len(), &when, &faults, config);
     let trusted = signing.len().saturating_sub(*proven);
@@ -74,7 +75,7 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
     add(
         !unproven_recipients.is_empty(),
         &format!(
-            "only the checkpoint names the fee recipient of {}",
+            "only the registry checkpoint names the fee recipient of {}",
             plural(unproven_recipients.len(), "owner")
         ),
     );

@@ -251,12 +251,12 @@ impl StartupCheck<'_> {
 
     async fn by_checkpoint(&self) -> StartupForecast {
         let Self { config, rules, keys, stored, out } = *self;
-        out.note("trying the checkpoint as a start would; on a public network this takes minutes");
+        out.note("trying the registry checkpoint as a start would; on a public network this takes minutes");
         let operator = keys.map(|keys| Operator { key: keys.public.clone(), opener: keys.opener() });
         let mut rehearsal = match Box::pin(rehearse(config, rules, operator)).await {
             Some(Ok(rehearsal)) => rehearsal,
             Some(Err(why)) => {
-                let (cause, advice) = ("no checkpoint was taken", "fix `checkpoint` first");
+                let (cause, advice) = ("no registry checkpoint was taken", "fix `checkpoint` first");
                 let shares = keys.map(|_| shares::not_known(cause));
                 return StartupForecast {
                     findings: std::iter::once(rejected_checkpoint_finding(&why)).chain(shares).collect(),
@@ -287,9 +287,9 @@ impl StartupCheck<'_> {
 /// Reports a checkpoint that startup would reject. An unconfirmed one may be correct, but is unusable too.
 pub(crate) fn rejected_checkpoint_finding(why: &NotTaken) -> Finding {
     let advice = match why {
-        NotTaken::Unconfirmed(_) => "fix the execution client, or use a newer checkpoint",
+        NotTaken::Unconfirmed(_) => "fix the execution client, or use a newer registry checkpoint",
         NotTaken::Unavailable(_) | NotTaken::Refused(_) => {
-            "use another checkpoint, or correct its digest: see CHECKPOINTS.md in the manual"
+            "use another registry checkpoint, or correct its digest: see CHECKPOINTS.md in the manual"
         }
     };
     let reason = |detail: &str| Reason::CheckpointMissing { detail: detail.to_owned() };

@@ -24,7 +24,7 @@ Examples:
   capstan events --follow --final --json --cursor-file events.cursor | ./react
 
 Exit codes:
-  0 done   1 no node answers, or the cursor is from another node   2 command line or configuration
+  0 done   1 no node responds, or the cursor is from another node   2 command line or configuration
   3 the data directory is locked by an unresponsive node"
 )]
 pub struct EventsArgs {

@@ -38,7 +38,7 @@ impl Clients {
     pub(super) async fn find(args: &InitArgs, out: Output) -> Result<Self> {
         let given = |urls: &[String], what: &str, usual: &str| -> Result<Vec<String>> {
             match urls.is_empty() && out.is_for_a_person() {
-                true => Ok(vec![out.ask(&format!("Address of the {what}"), usual)?]),
+                true => Ok(vec![out.ask(&format!("URL of the {what}"), usual)?]),
                 false => Ok(urls.to_vec()),
             }
         };
@@ -46,7 +46,7 @@ impl Clients {
         let execution = given(&args.execution_url, "execution client", "http://127.0.0.1:8545")?;
         let config = parse_urls(&beacon, &execution, &args.history_url)?;
         if config.beacon.urls.is_empty() || config.execution.urls.is_empty() {
-            return Err(usage("addresses of the clients needed: pass --beacon-url and --execution-url"));
+            return Err(usage("URLs of the clients needed: pass --beacon-url and --execution-url"));
         }
         let named = args.network.as_deref().map(networks::by_name_or_file).transpose()?;
 
@@ -54,7 +54,7 @@ impl Clients {
         for url in &urls {
             let name = format!("execution client {}", SafeUrl::from(url.clone()));
             let id = Box::pin(Probe::chain_id(url, CLIENT_TIMEOUT)).await.map_err(|why| {
-                anyhow!(coded(ErrorCode::ExecutionClientUnavailable, format!("{name} does not answer ({why}): give its JSON-RPC port, usually 8545, and not that of the engine API")))
+                anyhow!(coded(ErrorCode::ExecutionClientUnavailable, format!("{name} does not respond ({why}): give its JSON-RPC port, usually 8545, and not that of the engine API")))
             })?;
             chains.push((name, id));
         }
@@ -94,7 +94,7 @@ async fn beacon_chain(url: &str) -> Result<Option<(String, u64)>> {
         return Err(anyhow!(coded(
             ErrorCode::BeaconNodeUnavailable,
             format!(
-                "{name} does not answer ({why}): give the port of its REST API, usually 5052, or 3500 for Prysm"
+                "{name} does not respond ({why}): give the port of its REST API, usually 5052, or 3500 for Prysm"
             )
         )));
     };

@@ -25,9 +25,9 @@ pub(super) async fn list_options(config: &NodeConfig, rules: &NetworkRules) -> V
         has_headers |= client.has_header(rules.deploy_block).await == Some(true);
     }
     let checkpoint = match (kept >= BLOCKS_FOR_A_CHECKPOINT, has_headers) {
-        (false, _) => format!("A checkpoint may not work: the client keeps {kept} blocks, and one needs up to {BLOCKS_FOR_A_CHECKPOINT}."),
-        (true, false) => "A checkpoint works only for a key that is registered after it, as the client has no old headers. It takes minutes, and two epochs until shares sign.".to_owned(),
-        (true, true) => "A checkpoint works, and takes minutes, and two epochs until shares sign.".to_owned(),
+        (false, _) => format!("A registry checkpoint may not work: the client keeps {kept} blocks, and one needs up to {BLOCKS_FOR_A_CHECKPOINT}."),
+        (true, false) => "A registry checkpoint works only for a key that is registered after it, as the client has no old headers. It takes minutes, and two epochs until shares sign.".to_owned(),
+        (true, true) => "A registry checkpoint works, and takes minutes, and two epochs until shares sign.".to_owned(),
     };
     vec![
         "Another client works now, and takes minutes; a hosted one will do. Under [execution] in the configuration, add history_urls = [\"URL\"]."

@@ -26,7 +26,7 @@ use crate::output::Output;
 #[command(after_long_help = "\
 Asks the clients for their network, makes a password and an operator key, writes a short
 configuration, runs `capstan doctor`, and prints the next command. At a terminal it asks for the
-addresses that are missing.
+URLs that are missing.
 
 Nothing is overwritten, so it can be repeated: operator.json and operator.pass beside the
 configuration are used if they exist. Run as root, it works as the owner of that directory.
@@ -36,7 +36,7 @@ Examples:
   capstan init --config node/capstan.toml
 
 Exit codes:
-  0 done   1 a client does not answer, or a check failed   2 command line, or the files that exist")]
+  0 done   1 a client does not respond, or a check failed   2 command line, or the files that exist")]
 pub struct InitArgs {
     /// Beacon node; repeat for several
     #[arg(long, value_name = "URL")]

@@ -17,8 +17,8 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 The digest covers operators, validators and owners, and depends on the contract alone: two nodes
-that show different digests for the same block have read different histories. `capstan registry
-verify` tells which node is wrong, and where.
+that show different digests for the same block have read different contract histories.
+`capstan registry verify` tells which node is wrong, and where.
 
 Without --config and --data-dir the running node on this machine is asked for its newest block.
 With a data directory, even of a running node, --block selects one of the last 256 blocks, so that
@@ -29,7 +29,7 @@ Examples:
   capstan registry digest --data-dir data --block 24001234 --json
 
 Exit codes:
-  0 shown   1 no node answers, or nothing is synced yet   2 command line or configuration
+  0 shown   1 no node responds, or nothing is synced yet   2 command line or configuration
   3 the database is damaged")]
 pub struct DigestArgs {
     /// The block, one of the last 256; the last synced block by default

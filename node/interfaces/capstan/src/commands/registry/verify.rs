@@ -38,7 +38,7 @@ Exit codes:
   0 identical   1 cannot read from the client   2 command line or configuration
   3 mismatch (the differences are listed), or the client is on another chain")]
 pub struct VerifyArgs {
-    /// Execution client to read the history from, with all logs; repeat for several
+    /// Execution client to read the contract's history from, with all logs; repeat for several
     #[arg(long, value_name = "URL", required = true)]
     pub execution_url: Vec<String>,
     /// A snapshot to verify instead of a node's registry

@@ -58,11 +58,11 @@ fn other_history_notes(configuration: &Configuration, status: Option<&api::Statu
     let notes = [
         (
             has_signer || signer == Some(SignerKind::Capstan),
-            "this is the node's history; the remote signer's own is not here: run `capstan report --data-dir` on its directory",
+            "this is the node's slashing protection; the remote signer's own is not here: run `capstan report --data-dir` on its directory",
         ),
         (
             configuration.is_set("signer.web3signer_url") || signer == Some(SignerKind::Web3signer),
-            "this is the node's history; web3signer's own is not here: export it with `web3signer eth2 export`",
+            "this is the node's slashing protection; web3signer's own is not here: export it with `web3signer eth2 export`",
         ),
         (
             configuration.is_set("standby.etcd_urls")
@@ -72,7 +72,7 @@ fn other_history_notes(configuration: &Configuration, status: Option<&api::Statu
         ),
         (
             !configuration.is_known() && status.is_none(),
-            "without the settings it is not known whether a remote signer or a standby group has a further history",
+            "without the settings it is not known whether a remote signer or a standby group has further slashing protection records",
         ),
     ];
     notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()

@@ -41,8 +41,8 @@ const NO_DATA_DIR: &str = "the data directory is not known: pass --config or --d
 /// `capstan report`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Writes one tar file that only its owner can read: status, duty ledger, recent events, signing
-history (EIP-3076), settings and versions. The node may be running, hung or stopped, and its
+Writes one tar file that only its owner can read: status, duty ledger, recent events, slashing
+protection (EIP-3076), settings and versions. The node may be running, hung or stopped, and its
 configuration may be broken: a part that cannot be had is listed with the reason. The data
 directory is only read. Run it as the node's user.
 
@@ -68,7 +68,7 @@ pub struct ReportArgs {
     /// Last slot of the ledger; the latest by default
     #[arg(long, value_name = "SLOT")]
     pub to_slot: Option<u64>,
-    /// How long to wait for the node's answers before it counts as hung
+    /// How long to wait for the node's responses before it counts as hung
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=600))]
     pub timeout: u64,
     /// Which node

@@ -45,7 +45,7 @@ pub(super) fn address(configuration: &Configuration, dir: Option<&Path>) -> Resu
     let is_unnamed = dir.is_none() && !configuration.has_file();
     let address = configuration.api().or(is_unnamed.then_some(DEFAULT_API_ADDRESS));
     let address =
-        address.ok_or("no node has told the address of its API: if one runs, pass --config or --api-url")?;
+        address.ok_or("no node has told the URL of its API: if one runs, pass --config or --api-url")?;
     let endpoint =
         Endpoint::local(address, configuration.file("api.tls_cert_file"), configuration.token_file());
     endpoint.map_err(|error| error.to_string())
@@ -100,14 +100,14 @@ async fn own_validators(client: &Client, timeout: Duration) -> anyhow::Result<Va
             client.send(Method::GET, VALIDATORS, |request| request.query(&query).timeout(timeout)).await?;
         let next = page["next"].as_str().map(str::to_owned);
         let listed = page.get_mut("validators").and_then(Value::as_array_mut);
-        let listed = listed.context("unexpected answer: it has no list of validators")?;
+        let listed = listed.context("unexpected response: it has no list of validators")?;
         all.append(listed);
         if next.is_none() {
             *listed = all;
             return Ok(page);
         }
-        ensure!(next > after, "unexpected answer: the node repeats a page of validators");
+        ensure!(next > after, "unexpected response: the node repeats a page of validators");
         after = next;
     }
-    anyhow::bail!("unexpected answer: over {MAX_PAGES} pages of validators")
+    anyhow::bail!("unexpected response: over {MAX_PAGES} pages of validators")
 }

@@ -86,7 +86,10 @@ fn check_startup(start: Option<&Start>, config: &NodeConfig) -> Vec<Finding> {
             vec![shares::checkpoint(rehearsal), Finding { grade: found.grade.max(lost), ..found }]
         }
         Some(Start::NotTaken(why)) => {
-            vec![start::rejected_checkpoint_finding(why), shares::not_known("no checkpoint was taken")]
+            vec![
+                start::rejected_checkpoint_finding(why),
+                shares::not_known("no registry checkpoint was taken"),
+            ]
         }
         None => vec![shares::not_known("the trial did not come to the operator's validators")],
     }

@@ -26,8 +26,9 @@ const REPORTS: [&str; 2] = ["report.txt", "report.json"];
 const HELP: &str = "\
 Reads the contract, joins the operator's subnets, fetches duty data from the clients, and checks
 each decided value as if it had to sign. Says how many of the operator's shares would sign after a
-start, and when. The trial opens no key file, keeps files only in --data-dir, sends nothing in the
-operator's name, and submits and registers nothing.
+start, and when. The trial opens no key file, sends nothing in the operator's name, and submits and
+registers nothing. It keeps its files in --data-dir. If you give it a registry checkpoint, it also
+fetches and confirms that checkpoint a second time in TMPDIR, to prove the operator's shares.
 
 The report ends in a verdict and contains no secrets. It is also saved in --data-dir, as report.txt
 and report.json. Ctrl-C ends the trial early, with the report so far.
@@ -71,7 +72,7 @@ pub struct TrialArgs {
     /// Execution client for old blocks only; repeat for several
     #[arg(long, value_name = "URL", help_heading = "Overrides for FILE")]
     pub history_url: Vec<String>,
-    /// Source of a checkpoint: a file, its URL, or a node's API; repeat for several
+    /// Source of a registry checkpoint: a file, its URL, or a node's API; repeat for several
     #[arg(long, value_name = "FILE|URL", help_heading = "Overrides for FILE")]
     pub checkpoint: Vec<String>,
     /// Digest of that checkpoint; without it, sources must agree

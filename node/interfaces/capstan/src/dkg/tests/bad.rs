@@ -207,8 +207,8 @@ impl Conduct {
 async fn whoever_does_not_do_its_part_is_named_in_time_and_nothing_is_left() {
     let other_owner = format!("signed for a different owner, {OTHER_OWNER}");
     let cases = [
-        (Conduct::Silent, "did not answer: "),
-        (Conduct::Late, "did not answer: no answer within 30 s"),
+        (Conduct::Silent, "did not respond: "),
+        (Conduct::Late, "did not respond: no response within 30 s"),
         (Conduct::WrongSignature, "sent an invalid partial signature"),
         (Conduct::OtherOwner, other_owner.as_str()),
     ];

@@ -99,7 +99,7 @@ async fn an_operator_that_is_away_for_a_moment_spoils_nothing() {
     let dir = world.run(&format!("{INIT} --validators 2"), OWNER, "first").await.unwrap().unwrap();
     assert_eq!((dirs(&dir).len(), world.kept(2)), (2, 2));
     let error = World::with("server", Some((2, Conduct::Away("/init", 3)))).await.failure(INIT).await;
-    assert_eq!(error, "operator 2 did not answer: HTTP 502 Bad Gateway");
+    assert_eq!(error, "operator 2 did not respond: HTTP 502 Bad Gateway");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -297,7 +297,9 @@ fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
     node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
     node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\n"));
     node.until("/v1/status", |status| {
-        status["not_ready_because"].to_string().contains("all shares are waiting for the checkpoint audit")
+        status["not_ready_because"]
+            .to_string()
+            .contains("all shares are waiting for the audit of the registry checkpoint")
     });
     let counts = |status: &Value| {
         ["proven_shares", "waiting_shares"]
@@ -377,7 +379,7 @@ fn the_staking_commands_begin_from_a_node_or_a_checkpoint() {
     });
 
     world.age();
-    chain.refused(&format!("{list} {file}"), "the checkpoint is too old");
+    chain.refused(&format!("{list} {file}"), "checkpoint is too old");
     world.wait_for_offer(&node);
     assert_eq!(chain.ok(&format!("{remove} {own}"))["not_registered"], 2);
     world.keyshares("again", 0, 4);
@@ -504,6 +506,6 @@ fn commands_start_from_the_configured_checkpoint_if_no_client_has_the_history() 
         world.chain.configure(client, &checkpoint);
         let listed = world.chain.plain(&format!("cluster list --owner {OWNER}"));
         assert!(listed.stdout.starts_with("2 clusters"), "{}", listed.stderr);
-        assert_eq!(listed.stderr.contains("starting from the checkpoint"), uses_checkpoint);
+        assert_eq!(listed.stderr.contains("starting from the registry checkpoint"), uses_checkpoint);
     }
 }

@@ -69,7 +69,7 @@ impl DryRunTask {
         let vote = timeout(limit, self.attestation_data.fetch_beacon_vote(slot, head_source, &note)).await;
         let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
         let failure =
-            said.lock().take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
+            said.lock().take().unwrap_or_else(|| "no beacon node responded within the slot".to_owned());
         let answer = vote.map(|_| began.elapsed()).ok_or(failure.as_str());
         self.run.tally.lock().record_response(BeaconQuery::AttestationData, answer);
 
@@ -134,7 +134,7 @@ impl DryRunTask {
         let seen = match self.timed_request(BeaconQuery::Payload, ask).await {
             Ok(Some(data)) if clock.slot() == slot => self.check_fork_and_clock(slot).map(|()| data),
             Ok(Some(_)) => {
-                Err(Failure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
+                Err(Failure::new(Outcome::Late, "beacon_node_slow", "the response came after the slot"))
             }
             Ok(None) => Err(Failure::new(Outcome::Excused, "no_block", "the slot has no block")),
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
