@@ -322,10 +322,9 @@ fn build_shared_context(
         doppelganger.clone(),
     );
     let signer = DutySigner::new(guards, identity.is_local().then(|| pool.clone()));
-    let batch_delay = clock.times().deferred_batch();
     let worker = RecombineWorker::new(pool.clone());
     let batch_waits = BatchDelays::new(clock.times());
-    let recombiner = Recombiner::start(worker.clone(), batch_delay);
+    let recombiner = Recombiner::start(worker.clone(), clock.times().deferred_recombining_batch());
     let batches = AttestationBatchers::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
     let earlier = read_preference_records(log, &clock.rules().network, clock.slot());
     let context = Arc::new(Context {
@@ -335,7 +334,7 @@ fn build_shared_context(
         network: parts.network.clone(),
         beacon: beacon.clone(),
         starts: ConsensusStartRecorder::start(signer.clone()),
-        signing: start_signing_batcher(&signer, batch_delay),
+        signing: start_signing_batcher(&signer, clock.times().deferred_signing_batch()),
         signer,
         attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(clock)),
         ledger: Arc::clone(&ledger),
