@@ -120,3 +120,23 @@ fn the_files_of_3000_validators_stay_under_10_mb() {
     assert!(sizes.iter().sum::<u64>() < 10_000_000, "{sizes:?}");
     assert_eq!(files.newest().unwrap().last_epoch, 33 * 24 - 11);
 }
+
+/// A file that cannot be read counts as empty, so a changed format would lose the score without an error.
+#[test]
+fn the_files_of_rc_3_keep_their_score() {
+    let directory = tempfile::tempdir().unwrap();
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/../capstan/tests/released/data/7fa2f4f3.tar.xz");
+    let mut tar = std::process::Command::new("tar");
+    assert!(tar.args(["-xf", archive, "-C"]).arg(directory.path()).status().unwrap().success());
+    let files = Files::in_data_dir(&directory.path().join("released/operator-1/data"));
+    assert_eq!(files.newest().unwrap().last_epoch, 4, "a start goes on after it");
+
+    let roster = (0..96).map(|index| (index, vec![1, 2, 3, 4])).collect();
+    let hour_of_the_file = 499_838;
+    let Score { day, month } = estimate::score(&files, hour_of_the_file * HOURS.seconds, &roster).unwrap();
+    for window in [day, month] {
+        assert_eq!((window.first_epoch, window.last_epoch, window.validators), (0, 4, 96));
+        assert_eq!(window.percent, api::Percent(99.682));
+        assert_eq!(steps(&window), [("commit", 0.302), ("post_consensus", 0.016)]);
+    }
+}

@@ -39,7 +39,7 @@ pub fn later_archives() -> Vec<PathBuf> {
     let first = ["7183740", "b42f238f"].map(archive_of);
     let all = fs::read_dir(ARCHIVES).unwrap().map(|file| file.unwrap().path());
     let later: Vec<_> = all.filter(|archive| !first.contains(archive)).collect();
-    assert!(later.contains(&archive_of("9da2ae96")), "{later:?}");
+    assert!(later.contains(&archive_of("7fa2f4f3")), "{later:?}");
     later
 }
 
@@ -188,8 +188,8 @@ fn opens_whole(archive: &Path) {
     node.stop();
     let (old, data) = (untouched.path(DATA), place.path(DATA));
     assert_all_kept(&old, &data);
-    // These files only grow.
-    for directory in ["journal/duties", "rewards", "checkpoints"] {
+    // These files only grow. Those of the score stay as they are, since no further epoch is counted here.
+    for directory in ["journal/duties", "rewards", "checkpoints", "score"] {
         for file in fs::read_dir(old.join(directory)).into_iter().flatten().map(Result::unwrap) {
             let now = fs::read(data.join(directory).join(file.file_name())).unwrap();
             assert!(now.starts_with(&fs::read(file.path()).unwrap()), "{file:?}");

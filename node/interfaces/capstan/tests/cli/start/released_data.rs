@@ -89,9 +89,9 @@ fn the_second_release_opens_whole() {
     opens_whole_though_killed("b42f238f");
 }
 
-#[test]
-fn a_released_backup_is_restored_whole() {
-    let place = unpacked("b42f238f");
+/// Restores a release's backup in the place of its data directory, and compares the two.
+fn restored_whole(commit: &str, share_count: usize) -> Place {
+    let place = unpacked(commit);
     let (parts, data) = (place.path("parts"), place.path(DATA));
     untar(&place.path("released/backup.tar"), &parts);
     fs::remove_dir_all(&data).unwrap();
@@ -104,13 +104,29 @@ fn a_released_backup_is_restored_whole() {
     let saved: Value = serde_json::from_slice(&fs::read(parts.join("history.json")).unwrap()).unwrap();
     let shown = place.json(&["history", "show", "--config", CONFIG]);
     let (saved, shown) = (saved["shares"].as_array().unwrap(), shown["shares"].as_array().unwrap());
-    assert_eq!((saved.len(), shown.len()), (97, 97));
+    assert_eq!((saved.len(), shown.len()), (share_count, share_count));
     for share in saved {
         let restored = shown.iter().find(|other| other["share"] == share["share"]).unwrap();
         for watermark in ["source", "target", "slot"] {
             assert!(restored[watermark].as_u64().unwrap() >= share[watermark].as_u64().unwrap(), "{share}");
         }
     }
+    place
+}
+
+#[test]
+fn a_released_backup_is_restored_whole() {
+    restored_whole("b42f238f", 97);
+}
+
+#[test]
+fn the_backup_of_rc_3_is_restored_whole_with_its_rewards() {
+    let place = restored_whole("7fa2f4f3", 96);
+    let day = ["--from-day", "2027-01-08", "--to-day", "2027-01-08"];
+    let rewards = place.json(&[&["rewards", "--data-dir", DATA, "--by", "validator"][..], &day].concat());
+    // The sums of the three clusters in the backup's file of that day.
+    assert_eq!(rewards["total"]["gwei"]["earned"], 11_191_941 + 4_812_976 + 4_768_256);
+    assert_eq!(rewards["total"]["gwei"]["ideal"], 37_705_285 + 30_253_040 + 30_923_840);
 }
 
 #[test]

@@ -1,12 +1,13 @@
-//! Releases store rewards and duty records in the JSON of their own answers. So their data say which values
-//! they gave, and every later program must give the same.
+//! Releases store rewards, duty records and events in the JSON of their own answers, and digests and
+//! watermarks in the files that they export. So their data say which values they gave, and every later
+//! program must give the same.
 
 use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::released::{DATA, journal_rows, later_archives, unpack};
+use super::released::{CONFIG, DATA, archive_of, journal_rows, later_archives, sled_rows, unpack, untar};
 use crate::support::Place;
 
 /// `answer` has every value of `released`, in the same place. It may have more fields.
@@ -52,6 +53,10 @@ fn rewards_keep_their_values(place: &Place) -> usize {
             let counted = stored.as_object_mut().unwrap().remove("known").unwrap();
             let name = if stored["parts"].is_null() { "unchecked" } else { "checked" };
             assert_eq!(sums[name], counted, "{epoch}");
+            // From 1.0.0-rc.3 on, a file has the answer's `known` under another name.
+            if let Some(known) = stored.as_object_mut().unwrap().remove("known_with_payments") {
+                assert_eq!(sums["known"], known, "{epoch}");
+            }
             assert_has(sums, &stored, epoch);
             for block in cluster["blocks"].as_array().unwrap() {
                 let mut block = block.clone();
@@ -109,4 +114,66 @@ fn the_later_releases_give_the_values_that_they_gave() {
     assert!(compared.iter().all(|(epochs, duties)| *epochs > 0 && *duties > 0), "{compared:?}");
     let long = compared.iter().filter(|(epochs, duties)| *epochs >= 6 && *duties > 96);
     assert!(long.count() >= 2, "{compared:?}");
+}
+
+fn rc_3() -> Place {
+    unpack(&archive_of("7fa2f4f3"))
+}
+
+#[test]
+fn the_registry_of_rc_3_keeps_its_digest() {
+    let place = rc_3();
+    // As that release wrote it into the head of its snapshot.
+    let digest = "0x781ee00b0a5eaa0fb267f07f42575c118b898e225328a73c534c3bae2e5c1879";
+    let released = json!({ "block": 115, "digest": digest, "operators": 4, "owners": 3, "validators": 96 });
+    let of_directory = place.json(&["registry", "digest", "--data-dir", DATA, "--block", "115"]);
+    assert_has(&of_directory, &released, "directory");
+
+    fs::remove_dir_all(place.path(DATA)).unwrap();
+    let restored = place.json(&["registry", "restore", "released/registry.snapshot", "--config", CONFIG]);
+    assert_has(&restored, &released, "snapshot");
+}
+
+#[test]
+fn the_registry_checkpoint_of_rc_3_keeps_its_digest_and_proofs() {
+    let released = json!([{
+        "block": 64,
+        "digest": "0xd0019ef1f41e1b57928e17c545377fa02d37fe3678b28e6583c6d9f8cabbf304",
+        "proofs": { "registrations": 96, "proven_registrations": 96 },
+    }]);
+    let shown = rc_3().json(&["checkpoint", "show", "released/registry.checkpoint"]);
+    assert_has(&shown["checkpoints"], &released, "checkpoints");
+}
+
+#[test]
+fn the_slashing_protection_of_rc_3_keeps_its_watermarks() {
+    let place = rc_3();
+    // Nothing was signed after this backup, so it has the database's watermarks as the release read them.
+    untar(&place.path("released/backup.tar"), &place.path("parts"));
+    let saved: Value = serde_json::from_slice(&fs::read(place.path("parts/history.json")).unwrap()).unwrap();
+    let shown = place.json(&["history", "show", "--data-dir", DATA]);
+    assert_eq!(shown["genesis_validators_root"], saved["genesis_validators_root"]);
+    assert_eq!(shown["slashable_pairs"], 0);
+    assert_eq!([&saved, &shown].map(|history| history["shares"].as_array().unwrap().len()), [96, 96]);
+    for released in saved["shares"].as_array().unwrap() {
+        let share = find(&shown["shares"], released, &["share"]);
+        assert_has(share, released, "share");
+        assert!(share["armed"] == true && share["votes"].as_u64().unwrap() > 0, "{share}");
+    }
+}
+
+#[test]
+fn the_events_of_rc_3_keep_their_order_and_data() {
+    let untouched = rc_3();
+    let rows = sled_rows(&untouched.path(DATA).join("journal"));
+    let rows = rows.iter().filter(|((table, _), _)| table == "events");
+    let stored: Vec<Value> = rows.map(|(_, row)| serde_json::from_slice(row).unwrap()).collect();
+    let ended = rc_3().run(&["events", "--data-dir", DATA, "--json"]);
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    let events: Vec<Value> = ended.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert_eq!([stored.len(), events.len()], [230, 230]);
+    for (event, stored) in events.iter().zip(&stored) {
+        let released = json!({ "id": stored["id"], "type": stored["kind"], "data": stored["data"] });
+        assert_has(event, &released, "event");
+    }
 }
