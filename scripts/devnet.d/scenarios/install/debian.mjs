@@ -15,7 +15,7 @@ export const INSTALL = "sudo apt install ./capstan_*.deb";
 const WIPE = "sudo apt purge capstan && sudo rm -rf /etc/capstan /var/lib/capstan /var/backups/capstan";
 
 /** @param {...string} args */
-const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
+export const capstan = (...args) => `sudo -u capstan capstan ${args.join(" ")} --config ${CONFIG}`;
 
 /**
  * @param {Machine} machine
@@ -86,6 +86,17 @@ SSVAPIPort: ${api}
 /**
  * @param {Network} net
  * @param {Machine} machine
+ * @param {string} invocation systemd's id of the run that the package has ended
+ * @param {string} claim
+ */
+export async function claimDrained({ report }, machine, invocation, claim) {
+  const drained = /stopped after slot.*/.exec(await machine.shell(`sudo journalctl --output cat _SYSTEMD_INVOCATION_ID=${invocation}`));
+  report.check(claim, drained !== null, drained?.[0] ?? "no drain in the log");
+}
+
+/**
+ * @param {Network} net
+ * @param {Machine} machine
  */
 async function upgradeAndMove(net, machine) {
   const { report } = net;
@@ -93,8 +104,7 @@ async function upgradeAndMove(net, machine) {
   await machine.shell(capstan("backup --out /var/backups/capstan/early.tar"), "sudo systemctl reload capstan");
   const old = await machine.unit("InvocationID");
   await machine.shell("cd next", INSTALL);
-  const drained = /stopped after slot.*/.exec(await machine.shell(`sudo journalctl --output cat _SYSTEMD_INVOCATION_ID=${old}`));
-  report.check("a newer package drains the node", drained !== null, drained?.[0] ?? "no drain in the log");
+  await claimDrained(net, machine, old, "a newer package drains the node");
   await claimAtWork(net, "and starts it again");
 
   const [leave, arrive, start] = blocks("BACKUP.md", "Moving");

@@ -1,14 +1,11 @@
 // The previous release, made of this repository's history by its own scripts.
 import { existsSync, mkdirSync } from "node:fs";
-import { machine } from "node:os";
 import path from "node:path";
 import { runVisibly } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { run } from "../../network/debian/machine.mjs";
 
-const COMMIT = "9da2ae96";
-/** What cargo calls the program's package in that commit. */
-const PACKAGE = "app";
+const COMMIT = "7fa2f4f3";
 const SOURCES = path.join(repository, "target", `release-${COMMIT}`);
 const GIVEN = process.env.CAPSTAN_INSTALL_FROM;
 /** Its program, which is there after `buildPrevious`. */
@@ -21,13 +18,11 @@ export async function buildPrevious() {
   });
   mkdirSync(SOURCES, { recursive: true });
   await run("sh", "-c", 'git -C "$0" archive "$1" | tar -x -C "$2"', repository, COMMIT, SOURCES);
-  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", PACKAGE, "--target-dir", "target"], { cwd: SOURCES });
+  if (!GIVEN && !existsSync(PREVIOUS)) await runVisibly("env", [`CAPSTAN_COMMIT=${COMMIT}`, "cargo", "build", "--locked", "-p", "capstan", "--target-dir", "target"], { cwd: SOURCES });
   return time;
 }
 
 /** @param {string} out the directory for its Debian package */
 export async function packPrevious(out) {
-  // Its script would find the libgcc of a GCC from elsewhere, which no package owns.
-  const libraries = `LD_LIBRARY_PATH=/lib/${machine()}-linux-gnu`;
-  await run("env", libraries, `SOURCE_DATE_EPOCH=${await buildPrevious()}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
+  await run("env", `SOURCE_DATE_EPOCH=${await buildPrevious()}`, path.join(SOURCES, "scripts/package"), "--binary", PREVIOUS, "--out", out, "deb");
 }

@@ -14,7 +14,9 @@ import { runUpgrade } from "./upgrade.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 /**
- * The genesis of `up`, which the earlier release's data is bound to, without forks that it does not know. The cluster is small, so that a drain finds slots without its proposals.
+ * The genesis of `up`, which the earlier release's data is bound to. It has no Gloas, and so no Glamsterdam:
+ * the previous release would refuse a network file with that fork or with `genesis_time`.
+ * The cluster is small, so that a drain finds slots without its proposals.
  * @satisfies {Plan}
  */
 export const INSTALL = { ...CLUSTER, name: "install", helper: { first: 24, last: 255 }, clusters: [{ account: 7, operators: [1, 2, 3, 4], first: 0, last: 23 }], forks: { fulu: 0 }, isTimed: false };
