@@ -4,8 +4,9 @@ use super::{BlsError, PublicKey};
 use crate::field::Scalar;
 use zeroize::Zeroizing;
 
-/// A BLS secret key, zeroized on drop. It has no `Debug` and no `Clone`: a key has one owner.
-pub struct SecretKey(blst::min_pk::SecretKey);
+/// A BLS secret key, zeroized on drop. It has no `Debug` and no `Clone`: a key has one owner. It is
+/// boxed, since a growing or shifting collection would leave copies of it in memory that is freed unwiped.
+pub struct SecretKey(Box<blst::min_pk::SecretKey>);
 
 impl SecretKey {
     /// Parses 32 big-endian bytes.
@@ -13,7 +14,8 @@ impl SecretKey {
     /// # Errors
     /// [`BlsError::SecretKey`] when the number is zero or not below the group order.
     pub fn from_be_bytes(bytes: &[u8; 32]) -> Result<Self, BlsError> {
-        blst::min_pk::SecretKey::from_bytes(bytes).map(Self).map_err(|_| BlsError::SecretKey)
+        let key = blst::min_pk::SecretKey::from_bytes(bytes).map_err(|_| BlsError::SecretKey)?;
+        Ok(Self(Box::new(key)))
     }
 
     /// Converts a scalar to a key.
