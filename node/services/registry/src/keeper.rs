@@ -30,6 +30,7 @@ mod own_shares;
 pub(crate) mod proofs;
 mod range;
 mod recipients;
+mod threads;
 mod tuples;
 mod work;
 
@@ -44,6 +45,7 @@ use store::{Batch, RegistryDb};
 use types::rules::{LayoutSchedule, NetworkRules};
 use types::{PublicKeyBytes, Root};
 
+use self::threads::on_threads;
 use self::work::PendingCommit;
 use crate::error::RegistryError;
 use crate::keeper::proofs::{NextNonces, SignatureCache, Verdicts};
@@ -174,11 +176,12 @@ impl Keeper {
             return Ok(());
         }
         binding::check_history(&self.db, self.setup.armer.history_version())?;
+        let ours: Vec<_> = ours.into_iter().collect();
         let open = |place: &SharePlace| {
-            let secret = self.open_share(place).ok_or(RegistryError::OperatorKey)?;
-            Ok(ShareToArm { place: *place, secret, since: None })
+            Some(ShareToArm { place: *place, secret: self.open_share(place)?, since: None })
         };
-        let shares = ours.iter().map(open).collect::<Result<Vec<_>, RegistryError>>()?;
+        let opened = on_threads(&ours, self.setup.threads, |part| part.iter().map(open).collect());
+        let shares = opened.into_iter().collect::<Option<Vec<_>>>().ok_or(RegistryError::OperatorKey)?;
         self.shares.resume(shares).map_err(RegistryError::Arm)
     }
 

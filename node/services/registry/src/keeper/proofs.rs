@@ -16,13 +16,12 @@ use sha2::{Digest as _, Sha256};
 use types::Address;
 use types::rules::{LayoutSchedule, ShareLayout};
 
+use crate::keeper::threads::on_threads;
 use crate::keeper::{EventBlock, Range};
 use crate::state::State;
 use crate::state::apply::Malformed;
 use crate::state::rows::OwnerRow;
 
-/// Least registrations per thread.
-const MIN_PER_THREAD: usize = 16;
 /// Size limit of the signature cache (17 MiB). The rest are verified again.
 const MAX_CACHED: usize = 450_000;
 
@@ -144,8 +143,8 @@ impl Verdicts {
             }
             verdict.is_none()
         });
-        let judged: Vec<_> =
-            fingerprints.into_iter().zip(verify_on_threads(&registrations, threads)).collect();
+        let verdicts = on_threads(&registrations, threads, Registration::verify_many);
+        let judged: Vec<_> = fingerprints.into_iter().zip(verdicts).collect();
         nonces.verdicts.remember(&judged);
         known.extend(judged);
         Self(known)
@@ -155,19 +154,4 @@ impl Verdicts {
     pub(crate) fn of(&self, registration: &Registration<'_>) -> Verdict {
         self.0.get(&fingerprint(registration)).copied().unwrap_or_else(|| registration.verify())
     }
-}
-
-fn verify_on_threads(registrations: &[Registration<'_>], threads: usize) -> Vec<Verdict> {
-    let mut parts = registrations.chunks(registrations.len().div_ceil(threads.max(1)).max(MIN_PER_THREAD));
-    let first = parts.next().unwrap_or_default();
-    std::thread::scope(|scope| {
-        let others: Vec<_> =
-            parts.map(|part| (part, scope.spawn(move || Registration::verify_many(part)))).collect();
-        let mut verdicts = Registration::verify_many(first);
-        for (part, thread) in others {
-            // If a thread panicked, verify its part here; do not reject it.
-            verdicts.extend(thread.join().unwrap_or_else(|_| Registration::verify_many(part)));
-        }
-        verdicts
-    })
 }
