@@ -56,8 +56,8 @@ impl Batch {
     /// Submits all items with `send`.
     ///
     /// # Errors
-    /// Lists the indices of the rejected items, or is the node's own error if it accepted none and listed
-    /// none.
+    /// Lists the indices of the rejected items, or is the node's own error if it accepted none, listed none
+    /// and gave no different reasons.
     pub async fn send_all<F: Future<Output = Result<(), CallError>>>(
         &self,
         call: Call,
@@ -84,7 +84,7 @@ impl Batch {
                 }
             }
         }
-        merge_failures(failed, count)
+        merge_failures(call, failed, count)
     }
 }
 
@@ -117,12 +117,19 @@ fn may_succeed_in_parts(call: Call, error: &CallError) -> bool {
 }
 
 /// Merges the parts' failures into one result for the batch of `count` items; final only if all of them are.
-fn merge_failures(mut failed: Vec<(Range<usize>, CallError)>, count: usize) -> Result<(), CallError> {
+fn merge_failures(
+    call: Call,
+    mut failed: Vec<(Range<usize>, CallError)>,
+    count: usize,
+) -> Result<(), CallError> {
     failed.sort_by_key(|(part, _)| part.start);
     let Some((_, first)) = failed.first() else { return Ok(()) };
     let unnamed = failed.iter().filter(|(_, error)| item_failures(error).is_empty());
     let passing = unnamed.clone().map(|(_, error)| error).find(|error| !error.is_final());
-    if unnamed.map(|(part, _)| part.len()).sum::<usize>() == count {
+    // One item's reason, such as "already known", must not stand for another's, which may pass.
+    let has_reasons_by_item = failed.iter().all(|(_, error)| may_succeed_in_parts(call, error))
+        && failed.iter().any(|(_, error)| error.to_string() != first.to_string());
+    if !has_reasons_by_item && unnamed.map(|(part, _)| part.len()).sum::<usize>() == count {
         return Err(passing.unwrap_or(first).clone());
     }
     let status =

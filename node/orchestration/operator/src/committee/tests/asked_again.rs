@@ -284,3 +284,28 @@ async fn payload_attestations_share_a_request_and_only_a_refused_one_is_submitte
     let lengths: Vec<_> = node.seen(PAYLOAD_VOTES).iter().map(|request| request.body.len()).collect();
     assert!(matches!(lengths[..], [all, again] if all > 2 * again), "{lengths:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_lasting_refusal_of_one_item_is_not_taken_for_anothers() {
+    let (world, node) = world_at(0, &TO_GLOAS).await;
+    let refusal = |words| Answer::Json(400, format!(r#"{{"code":400,"message":"{words}"}}"#));
+    let has_block = AtomicBool::new(false);
+    let answer = move |seen: &Seen| {
+        if String::from_utf8_lossy(&seen.body).contains("\"1111\"") {
+            refusal("already known")
+        } else if has_block.swap(true, std::sync::atomic::Ordering::Relaxed) {
+            Answer::ok("")
+        } else {
+            refusal("unknown block")
+        }
+    };
+    node.on(PAYLOAD_VOTES, Answer::By(Arc::new(answer)));
+    let object = Signable::PayloadAttestation(payload_data(&world, true, true));
+    let submit_one = |validator| {
+        let id = SignatureId { validator: ValidatorIndex(validator), root: Root::ZERO };
+        let signed = vec![SignedDutyMessage { id, object: object.clone(), signature: SIGNATURE }];
+        submit(&world.context, scope(&world, RunnerRole::PayloadAttester), signed)
+    };
+    let results = join_all([1111, 2222].map(submit_one)).await;
+    assert_eq!(results[1][0].1, Ok(()));
+}
