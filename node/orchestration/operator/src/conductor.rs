@@ -25,9 +25,10 @@ use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
-use crate::committee::context::{Context, start_signing_batcher};
+use crate::committee::context::Context;
 use crate::committee::duties::precedence::SigningThrottle;
 use crate::committee::routes::Mailboxes;
+use crate::committee::signing::batchers::SigningBatchers;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::DutySigner;
 use crate::committee::submitters::Submitters;
@@ -324,7 +325,7 @@ fn build_shared_context(
     let signer = DutySigner::new(guards, identity.is_local().then(|| pool.clone()));
     let worker = RecombineWorker::new(pool.clone());
     let batch_waits = BatchDelays::new(clock.times());
-    let recombiner = Recombiner::start(worker.clone(), clock.times().deferred_recombining_batch());
+    let recombiner = Recombiner::start(worker.clone(), clock.times().deferred_batch());
     let batches = AttestationBatchers::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
     let earlier = read_preference_records(log, &clock.rules().network, clock.slot());
     let context = Arc::new(Context {
@@ -334,7 +335,7 @@ fn build_shared_context(
         network: parts.network.clone(),
         beacon: beacon.clone(),
         starts: ConsensusStartRecorder::start(signer.clone()),
-        signing: start_signing_batcher(&signer, clock.times().deferred_signing_batch()),
+        signing: SigningBatchers::start(&signer, clock.times()),
         signer,
         attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(clock)),
         ledger: Arc::clone(&ledger),

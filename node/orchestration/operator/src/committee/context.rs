@@ -2,7 +2,6 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::{BeaconError, BeaconNodes};
@@ -11,7 +10,6 @@ use network::{NetworkHandle, Topic};
 use types::beacon::AnyContribution;
 use types::{CommitteeId, CommitteeIndex, PublicKeyBytes, Root, Slot, SubnetId};
 
-use crate::batching::batcher::Batcher;
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::AttestationBatchers;
@@ -22,6 +20,7 @@ use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::congestion::Congestion;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
 use crate::committee::duties::precedence::SigningThrottle;
+use crate::committee::signing::batchers::SigningBatchers;
 use crate::committee::signing::recombiner::Recombiner;
 use crate::committee::signing::signer::{DutySigner, SignJob, SignResult};
 use crate::committee::submitters::Submitters;
@@ -29,7 +28,7 @@ use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::monitor::state::MonitorState;
-use crate::pool::{CryptoPool, Priority};
+use crate::pool::CryptoPool;
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::RegistryFreshness;
 use crate::safety::identity::OperatorIdentity;
@@ -53,7 +52,7 @@ pub(crate) struct Context {
     pub beacon: BeaconNodes,
     pub signer: DutySigner,
     /// Signs selection proofs, payload attestations and validator registrations in batches.
-    pub signing: Batcher<SignJob, Vec<SignResult>>,
+    pub signing: SigningBatchers,
     /// The batchers in which all committees sign, recombine and submit their attestations and sync committee
     /// messages together.
     pub batches: AttestationBatchers,
@@ -121,7 +120,7 @@ impl Context {
             let _turn = self.precedence.acquire_permit(Urgency { pace: Pace::Soon, ..urgency }).await;
             self.signer.sign_batch(vec![job], urgency.priority()).await.pop().unwrap_or_default()
         } else if urgency.is_batched() {
-            self.signing.request(job).await.unwrap_or_default()
+            self.signing.sign(job).await
         } else {
             self.signer.sign_urgent_job(job).await
         }
@@ -143,16 +142,4 @@ impl Context {
             self.journal.queue_write(slot, committee);
         }
     }
-}
-
-/// Starts the task that signs what can be deferred, in batches.
-pub(crate) fn start_signing_batcher(
-    signer: &DutySigner,
-    window: Duration,
-) -> Batcher<SignJob, Vec<SignResult>> {
-    let signer = signer.clone();
-    Batcher::start(window, move |requests| {
-        let signer = signer.clone();
-        async move { signer.sign_batch(requests, Priority::Later).await }
-    })
 }

@@ -3,9 +3,10 @@
 //! [`EffectExecutor::run_effect`] is the only place that matches on an [`Effect`]. The methods that it
 //! calls are in the modules for blocks, attestations, signing and so on.
 //!
-//! Messages of attestations and blocks are signed with the operator key and published inline; those of other
-//! duties go through the [`Outbox`]. Slow work runs in a background task and returns its result through the
-//! mailbox, so that a committee keeps receiving messages while its beacon node is slow.
+//! Messages of attestations, payload attestations and blocks are signed with the operator key and published
+//! inline; those of other duties go through the [`Outbox`]. Slow work runs in a background task and returns
+//! its result through the mailbox, so that a committee keeps receiving messages while its beacon node is
+//! slow.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,5 +1,6 @@
 //! Partial signatures, and their recombination into full signatures.
 
+pub(crate) mod batchers;
 pub(crate) mod recombine;
 pub(crate) mod recombiner;
 pub(crate) mod requests;

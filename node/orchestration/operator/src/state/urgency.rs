@@ -22,7 +22,8 @@ pub(crate) enum Work {
 /// How long work may wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pace {
-    /// No wait: attestations and blocks, which earn the rewards. Their messages bypass the outbox.
+    /// No wait: attestations and blocks, which earn the rewards, and the messages of payload attestations.
+    /// These messages bypass the outbox.
     Now,
     /// Until the attestations are done. A missed aggregate, for example, costs its validator nothing.
     Soon,
@@ -46,6 +47,8 @@ impl Urgency {
         let deferrable_if = |can_wait| if can_wait { Pace::Deferrable } else { Pace::Soon };
         let pace = match role {
             R::Committee | R::Proposer => Pace::Now,
+            // Its messages are `Work::Other`. In the outbox they could wait for a burst of registrations.
+            R::PayloadAttester if work == Work::Other => Pace::Now,
             _ if work == Work::Resend => Pace::Deferrable,
             R::Aggregator | R::SyncCommitteeContribution | R::AggregatorCommittee => {
                 deferrable_if(work == Work::Signatures(Stage::Pre))
@@ -97,7 +100,7 @@ mod tests {
         for (role, paces, rank) in [
             (RunnerRole::Proposer, [Now, Now, Now, Now], Established),
             (RunnerRole::Committee, [Now, Now, Now, Now], Last),
-            (RunnerRole::PayloadAttester, [Deferrable, Soon, Deferrable, Deferrable], Last),
+            (RunnerRole::PayloadAttester, [Deferrable, Now, Deferrable, Deferrable], Last),
             (RunnerRole::Aggregator, [Deferrable, Soon, Soon, Deferrable], Last),
             (RunnerRole::SyncCommitteeContribution, [Deferrable, Soon, Soon, Deferrable], Last),
             (RunnerRole::AggregatorCommittee, [Deferrable, Soon, Soon, Deferrable], Last),

@@ -95,7 +95,7 @@ macro_rules! byte_id {
             }
         }
 
-        /// Hex, with or without `0x`, in either letter case.
+        /// Hex, with or without `0x`, all in either letter case.
         impl std::str::FromStr for $name {
             type Err = $crate::ids::ParseBytesError;
             fn from_str(text: &str) -> Result<Self, Self::Err> {

@@ -3,7 +3,7 @@
 /// Least items per thread.
 const MIN_PER_THREAD: usize = 16;
 
-/// Calls `work` on consecutive parts of `items`, on at most `threads` threads, and joins the results in order.
+/// Calls `work` on consecutive parts of `items`, on at most `threads` threads. The results stay in order.
 pub(super) fn on_threads<T: Sync, R: Send>(
     items: &[T],
     threads: usize,

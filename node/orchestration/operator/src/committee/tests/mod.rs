@@ -3,6 +3,7 @@
 
 mod aggregated;
 pub(crate) mod asked_again;
+mod beside_registrations;
 mod blamed;
 mod bounds;
 mod braked;
@@ -72,8 +73,8 @@ use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::ProposalConfig;
 use crate::committee::consensus::starts::ConsensusStartRecorder;
-use crate::committee::context::start_signing_batcher;
 use crate::committee::duties::runner::DutyRunner;
+use crate::committee::signing::batchers::SigningBatchers;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::DutySigner;
 use crate::committee::submitters::Submitters;
@@ -269,7 +270,7 @@ impl World {
             network,
             beacon: beacon.clone(),
             starts: ConsensusStartRecorder::start(signer.clone()),
-            signing: start_signing_batcher(&signer, Duration::ZERO),
+            signing: SigningBatchers::start(&signer, short_waits()),
             signer,
             attestation_data: AttestationDataCache::new(beacon, Arc::clone(&clock)),
             journal: JournalWriter::start(Arc::clone(&ledger), log),
@@ -580,4 +581,9 @@ impl CommitteeTask {
             self.loop_back_own_messages(sent).await;
         }
     }
+}
+
+/// The times of a slot of 1.2 s, in which batches are collected for at most 10 ms.
+fn short_waits() -> types::rules::Timetable {
+    types::rules::Timetable::new(Duration::from_millis(1_200))
 }

@@ -123,11 +123,11 @@ entries! {
     late_duties_at = [6_000, 8_000, 10_000];
     /// The pause before a failed lookup of duties is made again.
     duties_retry_pause = 6_000;
-    /// Work that can be deferred is collected for this long before it is signed. It is short, since Anchor
-    /// 1.5 aggregates only with the selection proofs that it has when the slot's block arrives.
-    deferred_signing_batch = 10;
-    /// The same before it is recombined, for which nobody else waits.
-    deferred_recombining_batch = 100;
+    /// Selection proofs and payload attestations are collected for this long before they are signed. It is
+    /// short, since Anchor 1.5 aggregates only with the selection proofs that it has when the block arrives.
+    in_slot_signing_batch = 10;
+    /// They are collected for this long before they are recombined. So are registrations, at both steps.
+    deferred_batch = 100;
 }
 
 // Registrations, exits and preferences.
