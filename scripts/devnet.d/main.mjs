@@ -24,7 +24,7 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
                 --verbose: print every claim, in the place of a summary and the file check.log
   check NAME... run these scenarios, each on a network of its own:
                 chain relay faults gloas moved copies ceremony empty-slots
-                bad-days geth monitoring causes events install newcomer podman manual upkeep clients kills standby signer pool large pool-script moves income out-of-date peers go-peers traces dead-leader best-block gas-limit lighthouse prysm reth go-node anchor go-and-back trial ssv-dkg arm64 slow
+                bad-days geth monitoring causes events install newcomer podman manual upkeep clients kills standby signer pool large pool-script moves income out-of-date peers go-peers traces dead-leader best-block gas-limit lighthouse prysm reth go-node anchor anchor-cost go-and-back trial ssv-dkg arm64 slow
                 --short: the quick version of install
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
                 --cause TEXT: the same for the scenario causes

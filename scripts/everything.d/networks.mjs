@@ -19,11 +19,10 @@ const UNITS = ["deploy/capstan.service", "deploy/capstan-signer.service", "deplo
 const INSTALL_PAGES = ["QUICK-START.md", "INSTALL.md", "SWITCHING.md", "BACKUP.md"].map((page) => `deploy/manual/${page}`);
 
 /**
- * What scenarios need beyond the usual: an option of scripts/setup, files that they read, and their folder if it has another name.
- * @type {Record<string, { option?: string, reads?: string[], folder?: string } | undefined>}
+ * What scenarios need beyond the usual: an option of scripts/setup, and files that they read.
+ * @type {Record<string, { option?: string, reads?: string[] } | undefined>}
  */
 const EXTRAS = {
-  "anchor-cost": { folder: "anchor" },
   causes: { option: "--browser", reads: ["deploy/alerts.yml", "scripts/page.d", ...SIGNER_PAGES] },
   clients: { reads: ["node/tools/test-support/habits"] },
   events: { reads: ["deploy/manual/EVENTS.md", "deploy/manual/WEBHOOKS.md"] },
@@ -70,12 +69,12 @@ export const placeOf = (name) => ["--dir", `.everything/${name}`, "--base-port",
  */
 export function network(name, minutes, words = [name]) {
   const [scenario = "default"] = words;
-  const { option, reads, folder = scenario } = EXTRAS[scenario] ?? {};
+  const { option, reads } = EXTRAS[scenario] ?? {};
   return {
     name,
     minutes,
     command: ["scripts/devnet", "check", ...words, "--verbose", "--binary", `${PROGRAMS}/capstan`, ...placeOf(name)],
-    inputs: networkInputs(folder, reads),
+    inputs: networkInputs(scenario, reads),
     setup: ["scripts/setup", ...(option ? [option] : [])],
     async needs() {
       // Not before: the table and the list do without the npm packages.

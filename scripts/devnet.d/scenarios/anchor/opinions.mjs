@@ -1,11 +1,12 @@
 // What the nodes think of each other.
+import { ANCHORS, CAPSTANS, nameOf } from "../../lib/anchor.mjs";
 import { request } from "../../lib/http.mjs";
 import { range } from "../../lib/plans.mjs";
 import { examples } from "../../lib/report.mjs";
 import { refusalsIn, verdictsIn } from "./judge.mjs";
-import { debugLogOf, metricsOf } from "./nodes.mjs";
+import { debugLogOf, metricsOf } from "../../network/anchor.mjs";
 import { observerUrl } from "./observers.mjs";
-import { ANCHORS, CAPSTANS, OBSERVERS, nameOf } from "./plan.mjs";
+import { OBSERVERS } from "./plan.mjs";
 /** @import { Peer } from "../../lib/types.mjs" */
 /** @import { Identities } from "../../network/identities.mjs" */
 /** @import { Network } from "../../network/network.mjs" */

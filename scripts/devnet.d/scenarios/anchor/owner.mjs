@@ -9,7 +9,7 @@ import { clusterValidators } from "../../lib/plans.mjs";
 import { examples, span } from "../../lib/report.mjs";
 import { inWindow } from "../../lib/window.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
-import { splitByAnchor } from "./nodes.mjs";
+import { splitByAnchor } from "../../network/anchor.mjs";
 import { FORK_EPOCH, LAST_EPOCH, SPLIT } from "./plan.mjs";
 /** @import { State, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */

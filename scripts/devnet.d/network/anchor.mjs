@@ -1,20 +1,20 @@
 // Anchors with the folders and keys of operators: their configuration, their start, their own splitting of a key, and what they tell.
 import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { outputOf } from "../../lib/command.mjs";
-import { request } from "../../lib/http.mjs";
-import { metricsAt } from "../../lib/metrics.mjs";
-import { identitiesOf } from "../../network/identities.mjs";
-import { startRelay } from "../../network/relay-process.mjs";
-import { startChain } from "../../network/setup/chain.mjs";
-import { startProxies } from "../../network/setup/consensus.mjs";
-import { operatorName } from "../../network/setup/operators.mjs";
-import { keysharesFile, writeKeystores } from "../../network/setup/validators.mjs";
-import { ANCHORS, CAPSTANS, anchorProgram, forkEpochOf, nameOf } from "./plan.mjs";
-/** @import { Layout } from "../../lib/layout.mjs" */
-/** @import { State } from "../../lib/types.mjs" */
-/** @import { Identities } from "../../network/identities.mjs" */
-/** @import { Network } from "../../network/network.mjs" */
+import { outputOf } from "../lib/command.mjs";
+import { request } from "../lib/http.mjs";
+import { metricsAt } from "../lib/metrics.mjs";
+import { identitiesOf } from "./identities.mjs";
+import { startRelay } from "./relay-process.mjs";
+import { startChain } from "./setup/chain.mjs";
+import { startProxies } from "./setup/consensus.mjs";
+import { operatorName } from "./setup/operators.mjs";
+import { keysharesFile, writeKeystores } from "./setup/validators.mjs";
+import { ANCHORS, CAPSTANS, anchorProgram, forkEpochOf, nameOf } from "../lib/anchor.mjs";
+/** @import { Layout } from "../lib/layout.mjs" */
+/** @import { State } from "../lib/types.mjs" */
+/** @import { Identities } from "./identities.mjs" */
+/** @import { Network } from "./network.mjs" */
 
 const HOST = "127.0.0.1";
 /** Beyond the ports of every operator. */

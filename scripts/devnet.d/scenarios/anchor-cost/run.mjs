@@ -6,9 +6,9 @@ import { MEASURED_VALIDATORS, describeShare, meanOf, noteTimes, timeSlots } from
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { span } from "../../lib/report.mjs";
 import { windowOf } from "../../lib/window.mjs";
-import { claimDuties } from "./duties.mjs";
-import { startCommittee } from "./nodes.mjs";
-import { ANCHORS, CAPSTANS, forkEpochOf, nameOf } from "./plan.mjs";
+import { claimDuties } from "../../judge/beside-anchor.mjs";
+import { startCommittee } from "../../network/anchor.mjs";
+import { ANCHORS, CAPSTANS, forkEpochOf, nameOf } from "../../lib/anchor.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 const PROCESSOR_TARGET = { client: "Anchor", most: 0.33 };

@@ -1,18 +1,18 @@
 // Every role's duties, by the chain and the beacon node. None of it is an operator's word.
 import { PTC_SIZE } from "@lodestar/params";
-import { claimBlocks, claimSync, claimVotes } from "../../judge/claims.mjs";
-import { dueIn } from "../../judge/due.mjs";
-import { ratio } from "../../judge/inclusion.mjs";
-import { leaderOf } from "../../judge/leaders.mjs";
-import { accountPayloads, accountSeats } from "../../judge/payloads.mjs";
-import { firstSlotOf } from "../../lib/beacon-api.mjs";
-import { valueAt } from "../../lib/maps.mjs";
-import { clusterValidators } from "../../lib/plans.mjs";
-import { examples, inPercent, span } from "../../lib/report.mjs";
-import { slotsOf } from "../../lib/window.mjs";
-import { clientOf, forkEpochOf, nameOf } from "./plan.mjs";
-/** @import { SlotDuty, Window } from "../../lib/types.mjs" */
-/** @import { Network } from "../../network/network.mjs" */
+import { claimBlocks, claimSync, claimVotes } from "./claims.mjs";
+import { dueIn } from "./due.mjs";
+import { ratio } from "./inclusion.mjs";
+import { leaderOf } from "./leaders.mjs";
+import { accountPayloads, accountSeats } from "./payloads.mjs";
+import { firstSlotOf } from "../lib/beacon-api.mjs";
+import { valueAt } from "../lib/maps.mjs";
+import { clusterValidators } from "../lib/plans.mjs";
+import { examples, inPercent, span } from "../lib/report.mjs";
+import { slotsOf } from "../lib/window.mjs";
+import { clientOf, forkEpochOf, nameOf } from "../lib/anchor.mjs";
+/** @import { SlotDuty, Window } from "../lib/types.mjs" */
+/** @import { Network } from "../network/network.mjs" */
 
 /** Of each role's duties. */
 const DONE_SHARE = 0.99;
