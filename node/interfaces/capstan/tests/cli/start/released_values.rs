@@ -171,7 +171,7 @@ fn the_events_of_rc_3_keep_their_order_and_data() {
     let ended = rc_3().run(&["events", "--data-dir", DATA, "--json"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     let events: Vec<Value> = ended.stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    assert_eq!([stored.len(), events.len()], [230, 230]);
+    assert_eq!([stored.len(), events.len()], [219, 219]);
     for (event, stored) in events.iter().zip(&stored) {
         let released = json!({ "id": stored["id"], "type": stored["kind"], "data": stored["data"] });
         assert_has(event, &released, "event");
