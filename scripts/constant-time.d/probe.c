@@ -50,8 +50,11 @@ static void multiply_one_point(uintptr_t base) {
 
 // Rust's library remembers the processor's features in these words. The highest bit alone says: asked already, and there are none.
 static void hide_features(uintptr_t base) {
-    uint64_t *words = (uint64_t *)(base + FEATURES_AT);
-    for (size_t i = 0; i < FEATURES_SIZE / sizeof *words; i++) words[i] = UINT64_C(1) << 63;
+    const struct { uintptr_t at; size_t size; } parts[] = {FEATURES};
+    for (size_t part = 0; part < sizeof parts / sizeof *parts; part++) {
+        uint64_t *words = (uint64_t *)(base + parts[part].at);
+        for (size_t i = 0; i < parts[part].size / sizeof *words; i++) words[i] = UINT64_C(1) << 63;
+    }
 }
 
 __attribute__((constructor)) static void before_main(void) {
