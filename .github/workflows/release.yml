@@ -41,7 +41,7 @@ jobs:
           apt-get install -y --no-install-recommends buildah cmake jq crossbuild-essential-arm64 qemu-user libc6:arm64
           rustup toolchain install
           rustup target add aarch64-unknown-linux-gnu
-          cargo install --locked cargo-deny@0.19.0
+          cargo install --locked cargo-deny@0.22.3
       - name: Check and build
         run: |
           scripts/release --unsigned --out target/draft/files | tee "$RUNNER_TEMP/release.log"

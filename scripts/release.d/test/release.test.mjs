@@ -103,7 +103,7 @@ test("a release that another key signed is not verified, whatever that key is ca
 test("old advisories are warned of", (t) => {
   const { stdout } = project(t, 40).release(["--unsigned", "--offline"], { CAPSTAN_UPSTREAM_FROM: "clones" });
   assert.match(stdout, /values from \/.*release test \w+\/clones$/m);
-  assert.match(stdout, /check --disable-fetch/);
+  assert.match(stdout, /deny --locked --offline check/);
   assert.match(stdout, /40 days old.*WARNING/);
 });
 
