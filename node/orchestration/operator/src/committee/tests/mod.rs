@@ -111,6 +111,9 @@ pub(crate) fn unreachable_beacon() -> BeaconNodes {
 }
 
 const MEMBERS: [u64; 4] = [1, 2, 3, 4];
+/// Made once: the search for primes takes longer than most tests.
+pub(crate) static OPERATOR_KEYS: LazyLock<[Arc<OperatorPrivateKey>; 4]> =
+    LazyLock::new(|| MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())));
 const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
 
 /// The forks up to Gloas.
@@ -212,7 +215,7 @@ impl World {
     ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         // Before the slot is read: on a busy machine the search for primes can outlast its duties.
-        let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
+        let rsa = OPERATOR_KEYS.to_vec();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let slot = clock.slot();
         let own = types::leader(SsvFork::Alan, &members(), slot, Round(1)).unwrap();

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crypto::bls::{PublicKey, SecretKey, Signature, verify};
-use crypto::rsa::OperatorPrivateKey;
 use crypto::shamir::split;
 use crypto::threshold::CoefficientCache;
 use duty::runner::{Aggregate, FetchRequest, FetchedData, Submission};
@@ -30,7 +29,7 @@ use super::*;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::run::DutyId;
 use crate::committee::signing::signer::DutySigner;
-use crate::committee::tests::unreachable_beacon;
+use crate::committee::tests::{OPERATOR_KEYS, unreachable_beacon};
 use crate::safety::doppelganger::DoppelgangerHandle;
 use crate::safety::freshness::tests::registry_synced_to;
 use crate::safety::identity::OperatorIdentity;
@@ -77,7 +76,7 @@ impl World {
     /// Four operators with their shares of these validators.
     fn new(boole: bool, validators: &[u64]) -> Self {
         let (rules, mut rng) = (chain(boole), StdRng::seed_from_u64(5));
-        let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
+        let rsa = OPERATOR_KEYS.to_vec();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let (_registry, freshness) = registry_synced_to(&rules, Some(unix_millis() / 1_000));
         let mut operators: Vec<_> = MEMBERS
