@@ -129,7 +129,7 @@ reasons! {
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page,
         fitness: if offset.lead_millis() > *slot_millis { Barred } else { Unable },
         explains: [
-            &[C::SilentUntil, C::SharesWaiting, C::DutiesUnknown, C::DuplicateCheckInconclusive, C::StandbyClockJumped, C::BeaconNodeSlow],
+            &[C::SilentUntil, C::SharesWaiting, C::DutiesUnknown, C::DuplicateCheckInconclusive, C::StandbyClockJumped, C::BeaconNodeSlow, C::BeaconNodeFailing],
             STALE_HEAD, FAILING, UNHEARD, HELD_UP
         ],
         says: ("{offset}"),
@@ -337,7 +337,7 @@ reasons! {
     "overloaded" Overloaded { millis: u64 } => {
         // Whatever a starved process times seems slow.
         is: Obstacle, fault: ThisMachine, stops: SomeDuties, urgency: Page, fitness: Impaired,
-        explains: [&[C::StandbyStuck, C::BeaconNodeNoEvents], SLOW, FAILING, UNHEARD, HELD_UP],
+        explains: [&[C::StandbyStuck, C::BeaconNodeNoEvents, C::BeaconNodeFailing], SLOW, FAILING, UNHEARD, HELD_UP],
         says: ("this machine is overloaded: tasks wait {millis} ms for the CPU; give the node more CPU, or stop other workloads"),
         remedy: "Give the node more CPU, raise its container's limit, or stop other workloads.",
     }

@@ -35,8 +35,11 @@ fn one_cause_is_the_only_root_of_all_that_follows_from_it() {
         (ExecutionUnavailable, &[RegistryTooOld, BeaconOptimistic, DutiesFailing, OthersHoldUpDuties]),
         (NoPeers, &[SubnetDeaf, CommitteeNoQuorum, CommitteeNotHeard, NoCommitteeWorks, OthersHoldUpDuties]),
         (SubnetDeaf, &[CommitteeNotHeard, NoCommitteeWorks, OthersHoldUpDuties]),
-        (ClockOff, &[RegistryTooOld, ChainHalted, SharesWaiting, SilentUntil, CommitteeNoQuorum]),
-        (Overloaded, &[BeaconNodeSlow, DutiesFailing, OthersHoldUpDuties]),
+        (
+            ClockOff,
+            &[RegistryTooOld, ChainHalted, SharesWaiting, SilentUntil, CommitteeNoQuorum, BeaconNodeFailing],
+        ),
+        (Overloaded, &[BeaconNodeSlow, BeaconNodeFailing, DutiesFailing, OthersHoldUpDuties]),
         (CommitteeNoQuorum, &[NoCommitteeWorks, SubnetSilent, OthersHoldUpDuties]),
     ];
     for (cause, effects) in cases {
