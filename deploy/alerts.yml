@@ -535,7 +535,9 @@ groups:
 
       # A failure is remembered for two epochs, which is less than these 15 minutes.
       - alert: CapstanBeaconNodeUnresponsive
-        expr: count_over_time(group without (call) (capstan_beacon_node_unanswered)[30m:1m]) > 15 and ignoring (call) capstan_beacon_node_unanswered
+        expr: >-
+          count_over_time(group without (call) (capstan_beacon_node_unanswered)[30m:1m]) > 15 and ignoring (call) capstan_beacon_node_unanswered
+          unless on (instance, job) capstan_cause{code=~"beacon_node_failing|beacon_node_no_events", is_root="false"}
         keep_firing_for: 10m
         labels: { severity: ticket }
         annotations:

@@ -172,6 +172,8 @@ tests:
       - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="ill", call="attestation_data"}', values: '1x40' }
       - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="ill", call="events"}', values: '1x40' }
       - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="a", node="hiccup", call="validators"}', values: '_x28 1x12' }
+      - { series: 'capstan_beacon_node_unanswered{job="capstan", instance="b", node="innocent", call="attestation_data"}', values: '1x40' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="beacon_node_failing", is_root="false"}', values: '1x40' }
       - { series: 'capstan_beacon_node_standing{job="capstan", instance="a", node="spare", state="unconfirmed"}', values: '1x40' }
     promql_expr_test:
       - expr: 'count by (alertname, node, severity) (ALERTS{alertstate="firing"})'

@@ -137,7 +137,7 @@ fn note_reason(Note { trouble, text: detail }: Note) -> Reason {
         Trouble::Behind => Reason::BeaconNodeBehind { detail },
         Trouble::OtherBranch => Reason::BeaconNodeOtherBranch { detail },
         Trouble::Unconfirmed => Reason::BeaconNodeUnconfirmed { detail },
-        Trouble::Failing => Reason::BeaconNodeFailing { detail },
+        Trouble::Failing { last } => Reason::BeaconNodeFailing { detail, last },
         Trouble::WrongDate => Reason::BeaconNodeWrongDate { detail },
         Trouble::FutureBlock => Reason::BeaconNodeFutureBlock { detail },
         Trouble::NoEvents => Reason::BeaconNodeNoEvents { detail },

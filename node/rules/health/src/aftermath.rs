@@ -1,5 +1,6 @@
 //! Failed attestations count until later ones outweigh them, which may take an epoch. So they outlast their
-//! cause, and could be mistaken for a new problem, or blamed on other operators.
+//! cause, and could be mistaken for a new problem, or blamed on other operators. So do failed requests to a
+//! beacon node, until the next one of their kind.
 
 use types::Slot;
 

@@ -48,6 +48,7 @@ impl Reason {
                 | Self::OthersHoldUpDuties { failures, .. }
                 | Self::DutiesHeldUp { failures },
             ) => failures.last <= *until,
+            (Self::Recovering { until, .. }, Self::BeaconNodeFailing { last, .. }) => last <= until,
             // An owner can keep a few shares silent for good.
             (
                 Self::SharesWaiting { are_most_silent, .. } | Self::WatermarksAhead { are_most_silent, .. },

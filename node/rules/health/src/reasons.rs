@@ -543,7 +543,7 @@ reasons! {
     /// A cause is over, and no attestation has failed since.
     "recovering" Recovering { after: Code, until: Slot } => {
         is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,
-        explains: [FAILING, HELD_UP],
+        explains: [&[C::BeaconNodeFailing], FAILING, HELD_UP],
         says: ("recovering from {after}: it ended by slot {until}, and no later attestation has failed"),
         remedy: "Wait for the next attestations.",
     }
@@ -781,7 +781,7 @@ reasons! {
         remedy: "Find out which branch is valid, and list a node of that branch first in beacon.urls. See BEACON-NODES.md.",
     }
     /// One beacon node reports that it is synced, but fails some requests.
-    "beacon_node_failing" BeaconNodeFailing { detail: String } => {
+    "beacon_node_failing" BeaconNodeFailing { detail: String, last: Slot } => {
         is: Note, fault: BeaconNode, stops: Nothing, urgency: Ticket, fitness: Eligible,
         explains: [],
         says: ("{detail}"),

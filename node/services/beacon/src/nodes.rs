@@ -12,7 +12,7 @@ use crate::http::event::BeaconEvent;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::Expectations;
-use crate::node::chain::slot_now;
+use crate::node::chain::{epoch_of, slot_now};
 use crate::node::forks::{self, ForkNotice, watch_forks};
 use crate::node::heads::Heads;
 use crate::node::health::Identity;
@@ -352,8 +352,7 @@ impl BeaconNodes {
 
     /// The epoch of a slot by the preset of the chain.
     pub(crate) fn epoch_of(&self, call: Call, slot: Slot) -> Result<Epoch> {
-        let slots_per_epoch = self.preset(call)?.slots_per_epoch();
-        Ok(Epoch(slot.0.checked_div(slots_per_epoch).unwrap_or_default()))
+        Ok(epoch_of(&*self.spec(call)?, slot))
     }
 
     fn belief(&self, call: Call, horizon: Option<Slot>) -> Belief {

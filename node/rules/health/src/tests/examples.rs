@@ -137,7 +137,7 @@ pub(super) fn example(code: Code) -> Reason {
         C::BeaconNodeOutdated => R::BeaconNodeOutdated { detail },
         C::BeaconNodeOptimistic => R::BeaconNodeOptimistic { detail },
         C::BeaconNodeOtherBranch => R::BeaconNodeOtherBranch { detail },
-        C::BeaconNodeFailing => R::BeaconNodeFailing { detail },
+        C::BeaconNodeFailing => R::BeaconNodeFailing { detail, last: Slot(7) },
         C::BeaconNodeUnconfirmed => R::BeaconNodeUnconfirmed { detail },
         C::BeaconNodeBehind => R::BeaconNodeBehind { detail },
         C::BeaconNodeWrongDate => R::BeaconNodeWrongDate { detail },

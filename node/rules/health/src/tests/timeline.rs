@@ -111,3 +111,21 @@ fn a_consequence_keeps_its_advice_only_if_that_is_for_the_same_party() {
     let told: Vec<_> = report.causes.iter().map(|cause| cause.consequence.as_deref()).collect();
     assert_eq!(told, [None, Some(&*example(HistoryFailed).to_string()), Some(RegistryTooOld.meaning())]);
 }
+
+#[test]
+fn requests_that_failed_through_this_machine_blame_no_beacon_node_afterwards() {
+    let failing = |slot| Reason::BeaconNodeFailing { detail: String::new(), last: Slot(slot) };
+    for cause in [Overloaded, ClockOff] {
+        let mut timeline = Timeline::default();
+        run(&mut timeline, 90..100, &[example(cause), failing(99)]);
+        let report = run(&mut timeline, 100..110, &[failing(99)]);
+        assert_eq!(explained(&report), [(Recovering, None), (BeaconNodeFailing, Some(Recovering))]);
+        let report = run(&mut timeline, 110..111, &[failing(110)]);
+        assert_eq!(explained(&report), [(BeaconNodeFailing, None)], "it has failed again");
+    }
+
+    let mut timeline = Timeline::default();
+    run(&mut timeline, 90..100, &[example(NoPeers), failing(95)]);
+    let report = run(&mut timeline, 100..110, &[failing(95)]);
+    assert_eq!(explained(&report), [(BeaconNodeFailing, None)], "a lack of peers fails no request");
+}

@@ -9,7 +9,7 @@ use crate::http::error::{BeaconError, CallError, NodeName, Result};
 use crate::http::event::NodeId;
 use crate::http::json::read_object;
 use crate::node::Node;
-use crate::node::chain::time_into_slot;
+use crate::node::chain::{epoch_now, time_into_slot};
 use crate::node::heads::data_request;
 use crate::node::optimism::{NamedBlock, Vouches};
 use crate::node::set::Members;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use types::beacon::AttestationData;
-use types::rules::Timetable;
+use types::rules::{BeaconSpec, Timetable};
 use types::{CommitteeIndex, Epoch, Slot};
 
 /// Attestation data and its beacon node.
@@ -67,7 +67,7 @@ impl BeaconNodes {
         let question = |belief| Question::attestation(belief, slot, self.budgets().choice, times);
         let panel = self.panel(call, None, question)?;
         let hold = self.hold(slot, times, &panel.nodes, head_source)?;
-        Ok(Fetcher { panel, members, asked, hold })
+        Ok(Fetcher { panel, members, asked, hold, spec })
     }
 
     /// Sets the delay for beacon nodes without the slot's block.
@@ -131,15 +131,16 @@ struct Fetcher {
     members: Arc<Members>,
     asked: DataRequest,
     hold: Hold,
+    spec: Arc<BeaconSpec>,
 }
 
 impl Fetcher {
     async fn fetch(self) -> Result<DataAnswer> {
-        let Self { panel, members, asked, hold } = &self;
+        let Self { panel, members, asked, hold, spec } = &self;
         let supervision = &*panel.supervision;
         let request = &data_request(asked.slot, asked.index);
         let ask = |node: Arc<Node>, deadline| async move {
-            let read = |reply: &Reply| read(reply, *asked);
+            let read = |reply: &Reply| read(reply, *asked, epoch_now(spec));
             let named =
                 |data: &AttestationData| (NamedBlock::Head(data.beacon_block_root), Vouches::by(data));
             let question =
@@ -182,7 +183,7 @@ impl Fetcher {
 }
 
 /// Parses attestation data, and validates its slot, index and checkpoint epochs against the request.
-fn read(reply: &Reply, asked: DataRequest) -> Result<AttestationData, CallError> {
+fn read(reply: &Reply, asked: DataRequest, now: Epoch) -> Result<AttestationData, CallError> {
     let data: AttestationData = read_object(reply)?;
     if data.slot != asked.slot || !asked.fits(data.index) {
         return Err(CallError::Malformed(format!(
@@ -191,7 +192,12 @@ fn read(reply: &Reply, asked: DataRequest) -> Result<AttestationData, CallError>
         )));
     }
     // Only in epoch 0 are source and target the same. A later source would outrank every valid answer.
-    if data.target.epoch != asked.epoch || data.source.epoch > asked.epoch.saturating_sub(1) {
+    let is_source_too_new = data.source.epoch > asked.epoch.saturating_sub(1);
+    // Lodestar takes the source from its head's state, even if that is in a later epoch than the slot.
+    if is_source_too_new && data.source.epoch < now {
+        return Err(CallError::EpochOver);
+    }
+    if is_source_too_new || data.target.epoch != asked.epoch {
         return Err(CallError::Malformed(format!(
             "attestation data with source epoch {} and target epoch {} in epoch {}",
             data.source.epoch, data.target.epoch, asked.epoch
@@ -217,13 +223,13 @@ mod tests {
         let slot: Data<AttestationData> = read_json(&json).unwrap();
         let slot = slot.data.slot;
         let asked = DataRequest { slot, index: CommitteeIndex(0), epoch: Epoch(slot.0 / 8), is_gloas: false };
-        assert_eq!(read(&json, asked).unwrap(), read(&ssz, asked).unwrap());
+        assert_eq!(read(&json, asked, asked.epoch).unwrap(), read(&ssz, asked, asked.epoch).unwrap());
         for other in [
             DataRequest { slot: Slot(slot.0 + 1), ..asked },
             DataRequest { index: CommitteeIndex(1), ..asked },
             DataRequest { epoch: Epoch(asked.epoch.0 + 1), ..asked },
         ] {
-            assert!(read(&ssz, other).is_err(), "the answer to another question");
+            assert!(read(&ssz, other, asked.epoch).is_err(), "the answer to another question");
         }
     }
 }

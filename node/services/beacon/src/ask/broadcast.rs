@@ -218,6 +218,7 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::Optimistic
         | CallError::Unverified { .. }
         | CallError::LacksTarget
+        | CallError::EpochOver
         | CallError::Busy
         | CallError::Unconfirmed
         | CallError::AnotherChain => None,

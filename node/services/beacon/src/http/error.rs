@@ -233,6 +233,9 @@ pub enum CallError {
     /// The node was not asked, as it lacks the epoch's target block.
     #[error("has not imported the first block of the epoch yet")]
     LacksTarget,
+    /// The slot's epoch is over, and the node took the source from a later one.
+    #[error("asked too late: the slot's epoch is over, and the response has a later source")]
+    EpochOver,
     /// The limit on concurrent requests to this node is reached.
     #[error("too many requests in flight")]
     Busy,
@@ -254,7 +257,9 @@ impl CallError {
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
             Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
-            Self::LacksTarget | Self::Behind | Self::OtherBranch | Self::Unconfirmed => false,
+            Self::LacksTarget | Self::EpochOver | Self::Behind | Self::OtherBranch | Self::Unconfirmed => {
+                false
+            }
             Self::ToldLater { .. } | Self::FirstUntold | Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
@@ -366,6 +371,7 @@ impl CallError {
             | Self::Optimistic
             | Self::Unverified { .. }
             | Self::LacksTarget
+            | Self::EpochOver
             | Self::Behind
             | Self::OtherBranch
             | Self::Unconfirmed

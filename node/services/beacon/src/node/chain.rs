@@ -7,13 +7,13 @@ use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
 use crate::http::{Reply, Request};
 use crate::node::forks::{self, Schedule};
-use common::time::{unix_micros, unix_seconds};
+use common::time::unix_micros;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use types::rules::{BeaconGenesis, BeaconSpec, GasLimitSchedule};
-use types::{BeaconFork, Slot};
+use types::{BeaconFork, Epoch, Slot};
 
 /// The chain that a beacon node reports.
 #[derive(Debug, Clone)]
@@ -36,8 +36,23 @@ impl ReportedChain {
 
 /// The current slot by our clock.
 pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
-    let seconds = unix_seconds().saturating_sub(spec.genesis.genesis_time);
+    slot_ago(spec, Duration::ZERO)
+}
+
+/// The slot that it was so long ago, by our clock as it is set now.
+pub(crate) fn slot_ago(spec: &BeaconSpec, age: Duration) -> Slot {
+    let then = Duration::from_micros(unix_micros()).saturating_sub(age);
+    let seconds = then.as_secs().saturating_sub(spec.genesis.genesis_time);
     Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
+}
+
+/// The current epoch by our clock.
+pub(crate) fn epoch_now(spec: &BeaconSpec) -> Epoch {
+    epoch_of(spec, slot_now(spec))
+}
+
+pub(crate) fn epoch_of(spec: &BeaconSpec, slot: Slot) -> Epoch {
+    Epoch(slot.0.checked_div(spec.preset.slots_per_epoch()).unwrap_or_default())
 }
 
 /// Time since `slot` began.
@@ -48,8 +63,7 @@ pub(crate) fn time_into_slot(spec: &BeaconSpec, slot: Slot) -> Duration {
 
 /// The fork that a slot is in.
 pub(crate) fn fork_at(spec: &BeaconSpec, slot: Slot) -> BeaconFork {
-    let epoch = slot.0.checked_div(spec.preset.slots_per_epoch());
-    spec.forks.at(types::Epoch(epoch.unwrap_or_default()))
+    spec.forks.at(epoch_of(spec, slot))
 }
 
 /// Whether a slot is in Gloas or a later fork.

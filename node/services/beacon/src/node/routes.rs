@@ -26,6 +26,8 @@ pub struct Unanswered {
     pub call: Call,
     /// Its last failure, or how long it took.
     pub why: String,
+    /// When its last request ended.
+    pub at: Instant,
 }
 
 #[derive(Debug)]
@@ -102,8 +104,12 @@ impl Routes {
 
     /// The calls that the node fails or answers far too slowly, of those that duties need.
     pub fn unanswered(&self) -> Vec<Unanswered> {
-        let needed = self.routes.keys().copied().filter(|call| call.shows_illness());
-        needed.filter_map(|call| Some(Unanswered { call, why: self.complaint(call)? })).collect()
+        let needed = self.routes.iter().filter(|(call, _)| call.shows_illness());
+        needed
+            .filter_map(|(&call, route)| {
+                Some(Unanswered { call, why: self.complaint(call)?, at: route.asked_at })
+            })
+            .collect()
     }
 
     fn complaint(&self, call: Call) -> Option<String> {
@@ -146,11 +152,12 @@ mod tests {
         routes
     }
 
-    #[test]
-    fn only_an_answer_to_the_same_call_ends_its_failure() {
+    #[tokio::test(start_paused = true)]
+    async fn only_an_answer_to_the_same_call_ends_its_failure() {
         let mut routes = failed_twice(&CallError::Timeout);
         routes.note_answer(Call::Syncing);
-        assert_eq!(routes.unanswered(), [Unanswered { call: CALL, why: "request timed out".into() }]);
+        let timed_out = Unanswered { call: CALL, why: "request timed out".into(), at: Instant::now() };
+        assert_eq!(routes.unanswered(), [timed_out]);
         routes.note_unread_answer(CALL);
         assert!(!routes.fails(CALL));
     }

@@ -5,7 +5,7 @@ use crate::http::clock_offset::ClockOffset;
 use crate::http::error::NodeName;
 use crate::http::event::NodeId;
 use crate::node::Node;
-use crate::node::chain::slot_now;
+use crate::node::chain::{slot_ago, slot_now};
 use crate::node::informed::WRONG_RECIPIENT;
 use crate::node::relay::RelayState;
 use crate::node::routes::Unanswered;
@@ -101,6 +101,8 @@ pub struct NodeStatus {
     pub lacks_events: bool,
     /// The calls that it keeps failing although its sync report looks well.
     pub unanswered: Vec<Unanswered>,
+    /// The slot in which it last failed one of those.
+    pub last_unanswered: Slot,
 }
 
 /// A node's problem that stops no duty.
@@ -126,7 +128,10 @@ pub enum Trouble {
     /// Its chain could not be compared.
     Unconfirmed,
     /// It leaves some calls unanswered.
-    Failing,
+    Failing {
+        /// The slot in which it last did.
+        last: Slot,
+    },
     /// Its `Date` header contradicts its blocks.
     WrongDate,
     /// It reports a block of the future.
@@ -152,6 +157,12 @@ impl NodeStatus {
         let (is_gloas, fee_recipients_refused) =
             (supervision.is_gloas(), supervision.recipients_refused(node));
         let unanswered = node.unanswered();
+        let last_failure = unanswered.iter().map(|one| one.at).max();
+        let last_unanswered = spec
+            .as_ref()
+            .zip(last_failure)
+            .map(|(spec, at)| slot_ago(spec, at.elapsed()))
+            .unwrap_or_default();
         let health = node.health();
         let last_slot = spec.as_ref().map(|spec| slot_now(spec).saturating_sub(1)).unwrap_or_default();
         let times = spec.map(|spec| Times::new(&spec, Instant::now(), unix_micros()));
@@ -185,6 +196,7 @@ impl NodeStatus {
                 .filter(|_| health.sync.is_some_and(|sync| sync.is_synced())),
             lacks_events: health.lacks_events(),
             unanswered,
+            last_unanswered,
         }
     }
 
@@ -247,7 +259,7 @@ impl Status {
                     node.left_out_because.map(str::to_owned),
                 ),
                 (
-                    Trouble::Failing,
+                    Trouble::Failing { last: node.last_unanswered },
                     (!node.unanswered.is_empty()).then(|| describe_unanswered(&node.unanswered)),
                 ),
                 (Trouble::WrongDate, node.date_problem()),

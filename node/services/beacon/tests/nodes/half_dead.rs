@@ -3,15 +3,18 @@
 
 use crate::splits::{HEADERS, announce, chain, follow, invalid, node_on, root, standing, valid, voter};
 use crate::support::*;
-use beacon::{BeaconNodes, BlockRequest, Settings, Standing};
+use beacon::{BeaconNodes, BlockRequest, Settings, Standing, Trouble};
 use common::time::unix_seconds;
 use futures::future::join_all;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
-use types::beacon::SyncCommitteeMessage;
-use types::{Address, CommitteeIndex, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorIndex};
+use types::beacon::{AttestationData, SyncCommitteeMessage};
+use types::{
+    Address, Checkpoint, CommitteeIndex, Encode, Epoch, PublicKeyBytes, Root, SignatureBytes, Slot,
+    ValidatorIndex,
+};
 
 const HEDGE: Duration = Duration::from_millis(100);
 /// Half of a budget.
@@ -190,6 +193,31 @@ async fn the_ill_node_is_named_until_it_answers_again() {
         assert!(!notes(&nodes).contains(&spare.url));
         follow(&first, chain([]));
         timeout(LIMIT, asked_until(false)).await.expect("it stays named");
+    }
+}
+
+/// Lodestar takes the source from its head's state, even for a slot of an earlier epoch.
+#[tokio::test]
+async fn a_source_that_is_too_new_is_held_against_a_node_only_while_the_epoch_lasts() {
+    let node = healthy().await;
+    node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &(unix_seconds() - 17 * 3_600).to_string()));
+    node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));
+    let mut settings = hedging(&[&node]);
+    settings.budgets.data.total = Duration::from_secs(1);
+    let nodes = connect(&settings).await;
+    for (slot, is_named) in [(Slot(15), false), (Slot(17), true)] {
+        let target = Checkpoint { epoch: Epoch(slot.0 / 8), root: root(8) };
+        let index = CommitteeIndex(0);
+        let data = AttestationData { slot, index, beacon_block_root: root(8), source: target, target };
+        node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+        let asked = node.seen(PATH_DATA).len();
+        while node.seen(PATH_DATA).len() < asked + 2 {
+            nodes.attestation_data(slot, index, None).await.unwrap_err();
+            sleep(HEDGE).await;
+        }
+        until("it is probed", async || nodes.status().is_ready()).await;
+        let troubles: Vec<_> = nodes.status().notes().iter().map(|note| note.trouble).collect();
+        assert_eq!(troubles.contains(&Trouble::Failing { last: Slot(17) }), is_named, "{}", notes(&nodes));
     }
 }
 
