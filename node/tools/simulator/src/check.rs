@@ -27,7 +27,8 @@ use crate::search::{Search, seeds_with};
 use crate::{executor, fixture, history, injection, laws, theory};
 
 const SEEDS: u64 = 1_500;
-const LAW_SEEDS: u64 = 100;
+/// A seed takes seconds for all laws. The slice `laws` has 2,500, and demands that every route is tried.
+const LAW_SEEDS: u64 = 20;
 /// Each injected defect must be found within so many seeds.
 const DEFECT_SEEDS: u64 = 10_000;
 
