@@ -193,7 +193,7 @@ fn read(reply: &Reply, asked: DataRequest, now: Epoch) -> Result<AttestationData
     }
     // Only in epoch 0 are source and target the same. A later source would outrank every valid answer.
     let is_source_too_new = data.source.epoch > asked.epoch.saturating_sub(1);
-    // Lodestar takes the source from its head's state, even if that is in a later epoch than the slot.
+    // Lodestar 2.2 takes the source from its head's state, even if that is in a later epoch than the slot.
     if is_source_too_new && data.source.epoch < now {
         return Err(CallError::EpochOver);
     }
